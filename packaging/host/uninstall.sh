@@ -28,7 +28,7 @@ main() {
   fi
   [ -z "$prefix" ] || [ ! -e "$prefix/lib/dsh" ] || PREFIX=$prefix "$prefix/lib/dsh/packaging/install" --remove || exit 1
   rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state/handovers" "$state/workspaces" \
-    "$state/conflicts" "$state" 2>/dev/null
+    "$state/projects" "$state/conflicts" "$state" 2>/dev/null
   for_each_data_home remove_empty_storage
   for results in "$state/conflicts" "$state/trash"; do
     [ ! -d "$results" ] || summary="$summary; kept the results in $results"

@@ -8,6 +8,7 @@
 #   marker           a link with a random text, which changes when files/NAME has to be created again
 #   mutex            locked while files are listed or copied
 #   incoming.RANDOM  an upload that is not installed yet
+#   trash/TIME       the included files that the user has deleted
 #   git              an empty repository, with which git evaluates the project's .gitignore files
 #   .git             hides a repository above the workspace, if there is one
 
@@ -171,6 +172,12 @@ print_inodes() { find "$@" -maxdepth 0 -type f -printf '%i %p\0' 2>/dev/null || 
 read_clock() {
   clock=$storage/mutex
   touch "$clock"
+}
+
+# Takes a directory, which is created, and the files to move there.
+move_to_trash() {
+  mkdir -p "$1"
+  ignore_missing mv -t "$@"
 }
 
 # Lets dsh change some directories, although a command has made them read-only.

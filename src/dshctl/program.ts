@@ -16,6 +16,7 @@ import { defineCompletion } from './cli/completion.ts';
 import { defineHandover } from './cli/handover.ts';
 import { defineJobs, defineKill, defineLogs, defineRerun, defineWait } from './cli/jobs.ts';
 import { defineDrain, defineResume, defineStatus, defineTop } from './cli/nodes.ts';
+import { defineAccept, defineUninclude } from './cli/sync.ts';
 
 /** Returns the root command. Its actions set `process.exitCode`, or throw a one-line error. */
 export function createDshctl(): Command {
@@ -43,6 +44,7 @@ const commandGroups = {
   'Cluster:': [defineUp, defineDown, defineDoctor, defineUninstall, defineRepair],
   'Nodes:': [defineStatus, defineTop, defineDrain, defineResume],
   'Jobs:': [defineJobs, defineLogs, defineWait, defineKill, defineRerun, defineHandover],
+  'Copied projects (dsh --sync):': [defineAccept, defineUninclude],
   'Shell integration:': [defineCompletion],
 };
 

@@ -8,7 +8,7 @@ import { type AccessCheck, loadAccessCheck } from '../export-policy/path-access.
 import { findProgram } from '../os/processes/program-search.ts';
 import { listNames } from '../os/read-files.ts';
 import { findRealPath, hashValue, listTree } from '../project/listing.ts';
-import { findProjectRoot, type Selection, selectProject } from '../project/selection.ts';
+import { findAlias, findProjectRoot, type Selection, selectProject } from '../project/selection.ts';
 import { checkSizeLimit } from '../project/size-limit.ts';
 import { createTree, type Tree } from '../project/tree.ts';
 import { isSystemPath, listExecutables } from './paths.ts';
@@ -103,8 +103,7 @@ function planProject(includedPaths: readonly string[], environments: readonly Tr
     const isActive = prefixes.includes(findRealPath(`${root}/${name}`)!);
     if (isActive) selection = linkEnvironment(selection, root, name);
   }
-  const alias = resolve(process.env['PWD'] ?? '', relative('.', root));
-  return createTree(findRealPath(alias) === root ? alias : root, selection);
+  return createTree(findAlias(root), selection);
 }
 
 /** Returns the names of the virtualenvs at the top of a directory. */

@@ -11,20 +11,24 @@ export interface GitOptions extends SpawnSyncOptions {
   readonly mayFindNothing?: boolean;
 }
 
+/** A repository's configuration may name programs in the project, which a node can change. */
+const NO_PROGRAMS = ['-c', 'core.fsmonitor=', '-c', 'core.hooksPath=/dev/null'];
+
 /**
- * Runs git in a directory, and returns its output unchanged.
+ * Runs git in a directory, and returns its output unchanged. The command must apply no filters.
  *
  * @throws If git is missing, or with its message if it fails.
  */
 export function runGit(cwd: string, args: readonly string[], options: GitOptions = {}): string {
   // In a git hook, these would make a submodule list the files of its parent.
   const { GIT_DIR: _a, GIT_INDEX_FILE: _b, GIT_WORK_TREE: _c, ...env } = process.env;
-  const argv = [requireProgram('git'), ...args];
+  const argv = [requireProgram('git'), ...NO_PROGRAMS, ...args];
   const { status, stdout, stderr } = runProcessSync(argv, {
     cwd,
-    env,
     maxBuffer: Infinity,
     ...options,
+    // A partial clone would otherwise fetch a missing object, with the configured ssh command.
+    env: { ...(options.env ?? env), GIT_ALLOW_PROTOCOL: '' },
   });
   if (status === 0 || (status === 1 && options.mayFindNothing)) return stdout;
   const message = /^fatal: (.*)/m.exec(stderr)?.[1] ?? stderr.trim().split('\n').at(-1);

@@ -65,6 +65,12 @@ export function readEntry(root: string, name: string): Entry | undefined {
   return { name, kind: 'file', size, version: `${size} ${mtimeMs} ${ctimeMs}` };
 }
 
+/** Like `readEntry`, but also returns undefined if the name leads through a link or a file. */
+export function readReachableEntry(root: string, name: string): Entry | undefined {
+  const isDirectory = (each: string): boolean => readEntry(root, each)?.kind === 'directory';
+  return listAncestors(name).every(isDirectory) ? readEntry(root, name) : undefined;
+}
+
 /** Returns the times in the version of a regular file that `readEntry` has described. */
 export function parseTimes({ version }: Pick<Entry, 'version'>): {
   mtimeMs: number;

@@ -19,6 +19,7 @@ import {
   selectNames,
 } from './install-plan.ts';
 import { type Entry, isAtOrBelow, readDigests } from './listing.ts';
+import { planSafely } from './refusals.ts';
 import { InterruptedError, INTERRUPTING_SIGNALS } from './rsync.ts';
 import { createStaging, locateStaging, removeStaging, type Staging } from './staging.ts';
 import { listTarget, type Target } from './target.ts';
@@ -181,7 +182,7 @@ function listUpdatedDirectories(steps: readonly InstallStep[], { local }: Listin
   return new Set(names.filter((name) => local.entries.get(name)?.kind === 'file').map(dirname));
 }
 
-/** Plans again, because the target may have changed during the download. */
+/** Installs what has arrived. It plans again, because the target may have changed during the download. */
 function commit(
   staging: Staging,
   target: Target,
@@ -190,7 +191,12 @@ function commit(
 ): InstallResult {
   const listing = listTarget(target, staged.listings, staged.listings);
   const listings = { ...staged.listings, ...listing };
-  const plan = staged.error ? planAdditions(listings) : planInstallation(listings);
+  const plan = planSafely(
+    staging,
+    target,
+    listings,
+    staged.error ? planAdditions : planInstallation,
+  );
   const conflicts = plan.steps.filter(isConflict);
   if (conflicts.length > 0) return { steps: conflicts };
   const steps = target.adjustSteps?.(plan.steps, listings, staging) ?? plan.steps;

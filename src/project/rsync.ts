@@ -1,10 +1,10 @@
 /** Copies lists of files to and from a node with rsync. */
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { startProcess } from '../os/processes/child-process.ts';
 import { requireProgram } from '../os/processes/program-search.ts';
+import { readTail } from '../os/streams/tail.ts';
 import { FILTER_SCRIPT, type FilteredLogin } from '../ssh/filtered-login.ts';
 
 /** The other side of a copy. */
@@ -66,17 +66,23 @@ export function sendFiles(
  * Copies regular files from the node, which cannot make rsync create links or set special modes.
  * A file that a running job has removed since the listing is no error, and does not arrive.
  *
+ * @param signal Interrupts the transfer.
  * @throws Like `sendFiles`. The files that have arrived by then are complete.
  */
-export function receiveFiles(peer: RsyncPeer, { names, from, to }: FileList): Promise<void> {
+export function receiveFiles(
+  peer: RsyncPeer,
+  { names, from, to }: FileList,
+  signal?: AbortSignal,
+): Promise<void> {
   const args = ['--ignore-missing-args', '--chmod=Du+rwx,Fu+r', `node:${from}/`, to];
-  return runRsync(peer, names, args);
+  return runRsync(peer, names, args, signal);
 }
 
 async function runRsync(
   { host, env, showsProgress, onProgress }: RsyncPeer,
   names: readonly string[],
   args: readonly string[],
+  abortSignal?: AbortSignal,
 ): Promise<void> {
   if (names.length === 0) return;
   const progress = onProgress || (showsProgress && isatty(2)) ? PROGRESS_OPTIONS : [];
@@ -86,9 +92,10 @@ async function runRsync(
 
   const stop = (): boolean => rsync.kill();
   for (const signal of INTERRUPTING_SIGNALS) process.on(signal, stop);
+  abortSignal?.addEventListener('abort', stop);
   // Without the prefix, rsync would take a name that starts with # for a comment.
   rsync.stdin!.end(names.map((name) => `./${name}\0`).join(''));
-  const [stderr, [status]] = await Promise.all([text(rsync.stderr!), once(rsync, 'exit')]);
+  const [stderr, [status]] = await Promise.all([readTail(rsync.stderr!), once(rsync, 'exit')]);
   for (const signal of INTERRUPTING_SIGNALS) process.off(signal, stop);
 
   if (rsync.killed) throw new InterruptedError();

@@ -42,6 +42,12 @@ export function findProjectRoot(): string {
   return process.cwd();
 }
 
+/** Returns a project's root as $PWD spells it, which may be through a link. */
+export function findAlias(root: string): string {
+  const alias = resolve(process.env['PWD'] ?? '', relative('.', root));
+  return findRealPath(alias) === root ? alias : root;
+}
+
 /** Selects the files that git does not ignore, and those of `--include`, which follows a link. */
 export function selectProject(root: string, includedPaths: readonly string[]): Selection {
   const included = includedPaths.flatMap((path) => listIncluded(root, path));

@@ -5,11 +5,16 @@ import type { Tree } from './tree.ts';
 
 type SizedTree = Pick<Tree, 'root' | 'entries'>;
 
+/** Files exceed DSH_SNAPSHOT_LIMIT. */
+export class SizeLimitError extends Error {}
+
 const DEFAULT_LIMIT = '16G';
+const LISTING_SHARE = 1 / 128;
 const LISTED_PARTS_MAX = 3;
 
 /**
- * Throws if the trees together exceed DSH_SNAPSHOT_LIMIT, or if that variable is invalid.
+ * Throws a `SizeLimitError` if the trees together exceed DSH_SNAPSHOT_LIMIT, or another error if that
+ * variable is invalid.
  *
  * @param subject What the message calls the trees.
  */
@@ -21,7 +26,7 @@ export function checkSizeLimit(
   const [totalBytes, limitBytes] = [sumTreeSizes([project, ...environments]), readSizeLimitBytes()];
   if (totalBytes <= limitBytes) return;
   const parts = describeLargestParts(project, environments);
-  throw new Error(
+  throw new SizeLimitError(
     `${subject} has ${formatSize(totalBytes)}, but the limit is ${formatSize(limitBytes)}; its largest parts are ${parts}; make git ignore some, or raise DSH_SNAPSHOT_LIMIT`,
   );
 }
@@ -38,7 +43,12 @@ export function readSizeLimitBytes(): number {
   throw new Error('DSH_SNAPSHOT_LIMIT: expected a size such as 50G, and at least 1M');
 }
 
-/** A part is an environment, or an entry at the top of the project. */
+/** Returns how much of a node's listing to accept. By default, that suffices for about 400,000 files. */
+export function readListingLimitBytes(): number {
+  return Math.max(readSizeLimitBytes(), parseSizeBytes(DEFAULT_LIMIT)!) * LISTING_SHARE;
+}
+
+/** Names the largest parts. A part is an environment, or an entry at the top of the project. */
 function describeLargestParts(project: SizedTree, environments: readonly SizedTree[]): string {
   const sizes = new Map(environments.map(({ root, entries }) => [root, sumSizes(entries)]));
   for (const { name, size } of project.entries) {

@@ -14,6 +14,8 @@ export interface Target {
   /** Free of symbolic links. */
   readonly path: string;
   readonly policy: AccessCheck;
+  /** Returns the reason for each planned step that must be refused, beyond what `policy` forbids. */
+  findRefusals?(steps: readonly InstallStep[], staging: Staging): ReadonlyMap<string, string>;
   /** Returns the planned steps with their times, or with the files that they must keep. */
   adjustSteps?(
     steps: readonly InstallStep[],

@@ -14,11 +14,9 @@ import {
   isBytecode,
   listAllAncestors,
   listAncestors,
-  trimSlash,
 } from '../project/listing.ts';
 import type { Comparison } from './comparison.ts';
 import { findExcluded } from './file-set.ts';
-import type { SyncRecord } from './record.ts';
 import type { RemoteListing } from './remote-listing.ts';
 
 /** How a workspace differs from its base. `changes` and `removals` are in the copied set. */
@@ -91,10 +89,7 @@ export function reportIgnoredPaths(
 ): void {
   const paths = ignoredPaths.filter((name) => !isBytecode(name));
   const known = new Set(record.reportedPaths);
-  const added = omitCopiedPaths(
-    record,
-    paths.filter((name) => !known.has(name)),
-  );
+  const added = paths.filter((name) => !known.has(name));
   record.reportedPaths = paths;
   const isDirectory = (name: string): boolean => name.endsWith('/');
   const names = [...added.filter(isDirectory), ...added.filter((name) => !isDirectory(name))];
@@ -106,15 +101,5 @@ export function reportIgnoredPaths(
   report(
     'notice',
     `new files that git ignores stay on ${node}: ${formatNames(names)}; to get ${which}, run: ${command}`,
-  );
-}
-
-/** Omits the paths from which files have been copied before, because the user knows about those. */
-function omitCopiedPaths({ base }: SyncRecord, paths: readonly string[]): string[] {
-  if (paths.length === 0) return [];
-  const copied = [...base.common].filter(([, state]) => getKind(state) === 'file');
-  const parents = listAllAncestors(copied.map(([name]) => name));
-  return paths.filter((name) =>
-    name.endsWith('/') ? !parents.has(trimSlash(name)) : !base.common.has(name),
   );
 }

@@ -9,12 +9,20 @@ import { formatBatches, formatCommand } from './shell-session.ts';
 import type { NewTime } from './timestamps.ts';
 import type { UploadPlan } from './upload-plan.ts';
 
+/** Absolute paths on the node. */
+export interface CommitPaths {
+  /** Has the files to install. */
+  readonly staging: string;
+  /** Gets the plan's trashed files, and does not exist yet. */
+  readonly trash: string;
+}
+
 /** For more files than this, it is faster to flush their whole filesystem. */
 const SYNCED_FILES_MAX = 50;
 const SEPARATOR = String.raw`printf 'separator\0\0\0'`;
 
 /**
- * Performs a plan whose files are in `staging`, and removes that directory.
+ * Performs a plan, and removes its staging directory.
  *
  * @returns The node's version of each file that has arrived, which is undefined if a command has
  *   already changed it. Returns undefined, having changed nothing, if the listing is out of date.
@@ -22,9 +30,9 @@ const SEPARATOR = String.raw`printf 'separator\0\0\0'`;
 export async function commitUpload(
   comparison: Comparison,
   plan: UploadPlan,
-  staging: string,
+  paths: CommitPaths,
 ): Promise<Map<string, string | undefined> | undefined> {
-  const fields = await comparison.workspace.shell.run(formatScript(comparison, plan, staging));
+  const fields = await comparison.workspace.shell.run(formatScript(comparison, plan, paths));
   const separator = fields.findIndex((field, at) => at % 3 === 0 && field === 'separator');
   if (separator < 0) return undefined;
   const staged = parseListing(fields.slice(0, separator)).entries;
@@ -40,7 +48,11 @@ export async function commitUpload(
 }
 
 /** Returns a script that describes the staged files, and after a separator, the installed ones. */
-function formatScript(comparison: Comparison, plan: UploadPlan, staging: string): string {
+function formatScript(
+  comparison: Comparison,
+  plan: UploadPlan,
+  { staging, trash }: CommitPaths,
+): string {
   const { workspace, remote } = comparison;
   const sentNames = plan.files.map(({ name }) => name);
   const touchedNames = plan.touched.map(({ name }) => name);
@@ -58,8 +70,13 @@ function formatScript(comparison: Comparison, plan: UploadPlan, staging: string)
     `if ${formatCheck(comparison, [...changed, ...touchedNames])}; then ${SEPARATOR}`,
     ...formatTouches(comparison, plan, touchedNames),
     ...formatBatches('make_writable', parents),
+    ...formatMoves(
+      trash,
+      plan.trashed.map(({ name }) => name),
+      'move_to_trash',
+    ),
     ...formatRemovals(plan.removals),
-    inStaging(formatMoves(workspace.root, plan.moves)),
+    inStaging(formatMoves(workspace.root, plan.moves, 'ignore_missing mv -f -t')),
     ...formatBatches('mkdir -p', plan.directories),
     ...formatDescribe([...sentNames, ...touchedNames]),
     'fi; remove_uploads',
@@ -135,10 +152,11 @@ function formatRemovals(entries: readonly Entry[]): string[] {
   ];
 }
 
-function formatMoves(root: string, names: readonly string[]): string[] {
+/** Returns the lines that move files to the same names below `root`. `command` takes a directory and files. */
+function formatMoves(root: string, names: readonly string[], command: string): string[] {
   return [...groupByParent(names.map((name) => ({ name })))].flatMap(([parent, group]) =>
     formatBatches(
-      `ignore_missing mv -f -t ${quoteForShell(`${root}/${parent}`)}`,
+      `${command} ${quoteForShell(`${root}/${parent}`)}`,
       group.map(({ name }) => name),
     ),
   );

@@ -3,6 +3,7 @@ import type { AccessCheck } from '../export-policy/path-access.ts';
 import type { Base } from '../project/base.ts';
 import type { Listing } from '../project/reconcile.ts';
 import type { FileSet } from './file-set.ts';
+import type { Include } from './project-record.ts';
 import type { Reporter } from './protocol.ts';
 import type { SyncRecord } from './record.ts';
 import type { RemoteListing } from './remote-listing.ts';
@@ -20,6 +21,9 @@ export interface Comparison<Local extends FileSet = FileSet> extends CommandCont
 export interface CommandContext {
   /** Whether other commands are running in the workspace. */
   readonly isShared: boolean;
+  /** The project's included paths, and those that this command has named. */
+  readonly includes: readonly Include[];
+  readonly givenNames: readonly string[];
   readonly policy: AccessCheck;
   /** `DEVICE INODE` of each file that dsh's own output goes to. */
   readonly outputFiles: readonly string[];
@@ -33,6 +37,8 @@ export interface UploadSides {
   readonly local: Pick<Listing, 'entries' | 'digests'>;
   /** The names of the copied set that the project lacks, and that the workspace may still have. */
   readonly absentNames: readonly string[];
+  /** The paths that are included, or were at the last upload. */
+  readonly includedNames: readonly string[];
   readonly remote: Omit<RemoteListing, 'ignoredNames'>;
   /** Whether other commands are running. Their changes then stay, unless the user has edited the file. */
   readonly isShared: boolean;

@@ -2,12 +2,14 @@
 import { dirname } from 'node:path';
 import { formatNames } from '../core/text/name-list.ts';
 import { DIRECTORY_DIGEST } from '../project/listing.ts';
-import { forgetNames, type RemoteChanges } from '../project/base.ts';
+import { type Base, forgetNames, type RemoteChanges } from '../project/base.ts';
 import { type InstallStep, selectNames } from '../project/install-plan.ts';
 import { describeDeferred } from '../project/receive.ts';
-import { checkSizeLimit } from '../project/size-limit.ts';
+import { checkSizeLimit, SizeLimitError } from '../project/size-limit.ts';
 import { findChanges, reportIgnoredPaths } from './changes.ts';
 import type { Comparison } from './comparison.ts';
+import { isIncluded } from './include-plan.ts';
+import { trackIncludes } from './includes.ts';
 import { installResults } from './install.ts';
 import { applyUpdates, saveRecord } from './record.ts';
 import { createSource } from './source.ts';
@@ -26,16 +28,15 @@ export async function fetchChanges(
   comparison: Comparison,
   phase: 'before' | 'after',
 ): Promise<FetchOutcome> {
-  const { record, local, isShared } = comparison;
+  const { record, isShared } = comparison;
   const { changes, removals, ignoredRemovals, ignoredPaths } = findChanges(comparison);
   reportIgnoredPaths(comparison, ignoredPaths);
   applyUpdates(record, forgetNames(ignoredRemovals));
-  checkSizeLimit('the output', { root: local.root, entries: changes });
 
   const hasCommandRun =
     phase === 'after' || isShared || record.pendingCommandCount > 0 || record.hasDeferredChanges;
   const results = { changes, removals: hasCommandRun ? removals : [] };
-  const steps = await receive(comparison, results, phase === 'after' || !isShared);
+  const steps = await receiveWithinLimit(comparison, results, phase === 'after' || !isShared);
   const deferredNames = selectNames(steps, 'defer');
   record.hasDeferredChanges = deferredNames.length > 0;
   if (!hasCommandRun) undoRemovals(comparison, removals, deferredNames);
@@ -44,31 +45,42 @@ export async function fetchChanges(
   return steps.length > 0 ? 'changed' : 'unchanged';
 }
 
+/** Calls `receive`. If the results exceed the size limit, it still receives the included ones, and then throws. */
+async function receiveWithinLimit(
+  comparison: Comparison,
+  results: RemoteChanges,
+  mayReportConflict: boolean,
+): Promise<readonly InstallStep[]> {
+  const { root, includedNames } = comparison.local;
+  const isExempt = (name: string): boolean => isIncluded(includedNames, name);
+  try {
+    checkSizeLimit('the output', {
+      root,
+      entries: results.changes.filter(({ name }) => !isExempt(name)),
+    });
+    return await receive(comparison, results, mayReportConflict);
+  } catch (error) {
+    if (!(error instanceof SizeLimitError)) throw error;
+    const changes = results.changes.filter(({ name }) => isExempt(name));
+    await receive(
+      comparison,
+      { changes, removals: results.removals.filter(isExempt) },
+      mayReportConflict,
+    );
+    saveRecord(comparison.record);
+    throw error;
+  }
+}
+
 /** Installs the results, or sets them aside. Returns the steps. */
 async function receive(
   comparison: Comparison,
   results: RemoteChanges,
   mayReportConflict: boolean,
 ): Promise<readonly InstallStep[]> {
-  const { workspace, record, local, isShared, policy, outputFiles, report } = comparison;
+  const { workspace, report } = comparison;
   if (results.changes.length + results.removals.length === 0) return [];
-  // A running command may be saving a file through a writer that the node's /proc does not show.
-  const project = {
-    root: local.root,
-    policy,
-    keepsLargerFiles: isShared,
-    remoteNowMs: workspace.openedSeconds * 1000,
-    outputFiles,
-    report,
-  };
-  const steps = await installResults(createSource(comparison, results), project, {
-    base: record.base,
-    save(base) {
-      record.base = base;
-      saveRecord(record);
-    },
-  });
-
+  const steps = await install(comparison, results);
   const conflicts = formatNames(selectNames(steps, 'conflict'));
   if (conflicts && !mayReportConflict) {
     throw new Error(
@@ -81,6 +93,24 @@ async function receive(
   const deferred = describeDeferred(steps, workspace.peer.host.name);
   if (deferred) report('notice', `${deferred}; a later command will fetch the changes`);
   return steps;
+}
+
+function install(comparison: Comparison, results: RemoteChanges): Promise<readonly InstallStep[]> {
+  const { workspace, record, local, isShared, policy, outputFiles, report } = comparison;
+  const { root, repositories } = local;
+  // A running command may be saving a file through a writer that the node's /proc does not show.
+  const keeps = isShared ? 'larger' : 'none';
+  const remoteNowMs = workspace.openedSeconds * 1000;
+  const project = { root, repositories, policy, keeps, remoteNowMs, outputFiles, report } as const;
+
+  function save(base: Base): void {
+    record.base = base;
+    saveRecord(record);
+  }
+
+  return trackIncludes(root, () =>
+    installResults(createSource(comparison, results), project, { base: record.base, save }),
+  );
 }
 
 /**

@@ -1,13 +1,11 @@
 /** Decides which files are copied, in either direction: what git does not ignore, and `--include`. */
 import { existsSync } from 'node:fs';
-import { basename, dirname, join, relative, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { orUndefined } from '../core/result.ts';
-import { isWithin } from '../core/text/path.ts';
 import { listGit } from '../project/git.ts';
 import { isForbiddenName } from '../project/fetchable.ts';
 import {
   type Entry,
-  findRealPath,
   isAtOrBelow,
   isBytecode,
   joinName,
@@ -17,8 +15,11 @@ import {
 } from '../project/listing.ts';
 import { isResultsDirectory } from '../project/results-directory.ts';
 import { findIgnored, type Selection, selectProject } from '../project/selection.ts';
+import { checkSizeLimit } from '../project/size-limit.ts';
 import { readLocalEntry } from '../project/target.ts';
-import { isIncluded, type ListingScope, type RemoteListing } from './remote-listing.ts';
+import { isIncluded } from './include-plan.ts';
+import { readPathStatus } from './includes.ts';
+import type { ListingScope, RemoteListing } from './remote-listing.ts';
 
 /** What decides, along with the ignore rules, whether a name is in the set. */
 export interface FileSet extends ListingScope {
@@ -31,26 +32,6 @@ export interface FileSet extends ListingScope {
 export interface LocalFiles extends FileSet, Selection {}
 
 /**
- * Returns the name in the project of a path of `--include`, which need not exist.
- *
- * @throws If it leads out of the project, or to files that are never copied.
- */
-export function resolveIncluded(root: string, directory: string, path: string): string {
-  const resolved = resolveExisting(resolve(directory, path));
-  if (path === '' || !isWithin(resolved, root)) {
-    throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);
-  }
-  const name = relative(root, resolved);
-  if (name === '') return '.';
-  if (!isBytecode(name) && !isForbiddenName(name)) return name;
-  throw new Error(`--include ${path}: .git and __pycache__ are never copied; remove the option`);
-}
-
-function resolveExisting(path: string): string {
-  return findRealPath(path) ?? join(resolveExisting(dirname(path)), basename(path));
-}
-
-/**
  * Lists the local files of the set.
  *
  * @param workingDirectory The name of a directory that must exist even if it is ignored.
@@ -60,7 +41,9 @@ export function selectFiles(
   includedNames: readonly string[],
   workingDirectory: string,
 ): LocalFiles {
-  const includedPaths = includedNames.map((name) => join(root, name)).filter(existsSync);
+  const includedPaths = includedNames
+    .filter((name) => readPathStatus(root, name) === 'present')
+    .map((name) => join(root, name));
   const selection = selectProject(root, includedPaths);
   const listed = selection.entries.filter(({ name }) => !isBytecode(name));
   const candidates = [
@@ -87,6 +70,12 @@ export function selectFiles(
     parents,
     includedNames,
   };
+}
+
+/** Throws if the files that are not included exceed the size limit. */
+export function checkProjectSize({ root, entries, includedNames }: LocalFiles): void {
+  const limited = entries.filter(({ name }) => !isIncluded(includedNames, name));
+  checkSizeLimit('the project', { root, entries: limited });
 }
 
 /**

@@ -8,10 +8,11 @@ import { createAccessCheck } from '../export-policy/path-access.ts';
 import { recordDataHome } from '../installation/data-home.ts';
 import { isWorkspace } from '../installation/node-storage.ts';
 import { listUsedHosts, recordUsedHost } from '../installation/used-hosts.ts';
-import { findProjectRoot } from '../project/selection.ts';
-import { checkSizeLimit } from '../project/size-limit.ts';
+import { findAlias, findProjectRoot } from '../project/selection.ts';
 import type { CommandContext } from './comparison.ts';
-import { readFileSet, resolveIncluded, selectFiles } from './file-set.ts';
+import { checkProjectSize, readFileSet, selectFiles } from './file-set.ts';
+import { rememberIncludes, resolveIncluded } from './includes.ts';
+import { readProjectRecord } from './project-record.ts';
 import type { PreparedWorkspace, Reporter, SyncRequest } from './protocol.ts';
 import { startListing } from './remote-listing.ts';
 import { collectResults, prepareWorkspace } from './synchronize.ts';
@@ -36,7 +37,9 @@ async function prepare(
 ): Promise<PreparedWorkspace> {
   const { destination, remoteShell, directory } = request;
   const root = findRoot(directory);
-  const includedNames = resolveIncludes(request, root);
+  const givenNames = request.includedPaths.map((path) => resolveIncluded(root, directory, path));
+  const includes = rememberIncludes(root, givenNames, report);
+  const includedNames = includes.map(({ name }) => name);
   const known = listKnownDirectories(destination, root);
 
   // The node works while the files are listed, unless a refusal would leave a new workspace behind.
@@ -45,18 +48,27 @@ async function prepare(
   const listing = opening && startListing(node.shell, readFileSet(root, includedNames, ['.']));
   const select = () => selectFiles(root, includedNames, relative(root, directory));
   const files = select();
-  checkSizeLimit('the project', files);
+  if (!opening) checkProjectSize(files);
   const workspace = await (opening ?? createWorkspace(node, root, known));
 
   const { lockPath } = workspace;
   const storage = { path: root, directory: dirname(lockPath) };
   await recordUsedHost({ destination, remoteShell: [...remoteShell], storage });
   await reportLocation(destination, workspace.dataHome, storage.directory, report);
-  const project = { ...createContext(request, lockPath, report), files, select, listing };
+  const project = {
+    ...createContext(request, lockPath, report),
+    includes,
+    givenNames,
+    files,
+    select,
+    listing,
+  };
   return {
     project: root,
     repositories: files.repositories,
     directory: join(workspace.root, relative(root, directory)),
+    moves: [...new Set([root, findAlias(root)])].map((path) => [path, workspace.root]),
+    givenNames,
     lockPath,
     start: await prepareWorkspace(workspace, project),
   };
@@ -67,10 +79,6 @@ function findRoot(directory: string): string {
   const root = findProjectRoot();
   if (!isWithin(realpathSync(homedir()), root)) return root;
   throw new Error(`--sync would copy all of ${root}; change to a project, or run git init in it`);
-}
-
-function resolveIncludes({ directory, includedPaths }: SyncRequest, root: string): string[] {
-  return includedPaths.map((path) => resolveIncluded(root, directory, path));
 }
 
 function listKnownDirectories(destination: string, root: string): string[] {
@@ -98,19 +106,34 @@ async function reportLocation(
 async function collect(
   request: SyncRequest,
   node: NodeAccess,
-  { project: root, repositories, lockPath, start }: PreparedWorkspace,
+  { project: root, repositories, givenNames, lockPath, start }: PreparedWorkspace,
   report: Reporter,
 ): Promise<void> {
   // The command's directory may be gone by now.
   process.chdir(root);
-  const files = readFileSet(root, resolveIncludes(request, root), repositories);
+  const { includes } = readProjectRecord(root);
+  const files = readFileSet(
+    root,
+    [...givenNames, ...includes.map(({ name }) => name)],
+    repositories,
+  );
   const opening = reopenWorkspace(node, root, lockPath);
   const listing = startListing(node.shell, files);
-  const project = { ...createContext(request, lockPath, report), files, listing };
+  const project = {
+    ...createContext(request, lockPath, report),
+    includes,
+    givenNames,
+    files,
+    listing,
+  };
   await collectResults(await opening, project, start);
 }
 
-function createContext(request: SyncRequest, lockPath: string, report: Reporter): CommandContext {
+function createContext(
+  request: SyncRequest,
+  lockPath: string,
+  report: Reporter,
+): Omit<CommandContext, 'includes' | 'givenNames'> {
   const { busyLockPaths, rules, outputFiles } = request;
   const isShared = busyLockPaths.includes(lockPath);
   return { isShared, policy: createAccessCheck(rules), outputFiles, report };

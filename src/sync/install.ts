@@ -1,9 +1,15 @@
 /** Installs results in the user's project, and reports what that has done to the user's files. */
+import { mkdirSync } from 'node:fs';
 import { formatNames } from '../core/text/name-list.ts';
 import { formatSize } from '../core/text/quantity.ts';
 import type { AccessCheck } from '../export-policy/path-access.ts';
 import { InstallError } from '../project/install.ts';
-import { type InstallStep, keepLargerFiles, selectEntries } from '../project/install-plan.ts';
+import {
+  groupByReason,
+  type InstallStep,
+  keepLargerFiles,
+  type Listings,
+} from '../project/install-plan.ts';
 import { listTree, sumSizes } from '../project/listing.ts';
 import {
   describeShrunk,
@@ -14,13 +20,16 @@ import {
 import type { Target } from '../project/target.ts';
 import { assignTimes, type DownloadContext } from './local-times.ts';
 import { locateTrash, locateWorkspaceRecords } from './state-paths.ts';
+import { findWideningSteps } from './widening.ts';
 
 /** The project that gets results. */
 export interface Destination extends DownloadContext {
   readonly root: string;
   readonly policy: AccessCheck;
-  /** Whether a file goes to the trash if a smaller one replaces it. */
-  readonly keepsLargerFiles: boolean;
+  /** The tops of its repositories. */
+  readonly repositories: readonly string[];
+  /** Which replaced files go to the trash. `larger` means those that a smaller one replaces. */
+  readonly keeps: 'none' | 'larger' | 'all';
 }
 
 /**
@@ -33,17 +42,16 @@ export async function installResults(
   project: Destination,
   state: Pick<ReceiverState, 'base' | 'save'>,
 ): Promise<readonly InstallStep[]> {
-  const { root, policy, keepsLargerFiles } = project;
-  const trash = locateTrash(root);
+  const { root, policy, repositories } = project;
   const target: Target = {
     path: root,
     policy,
-    adjustSteps(planned, listings, staging) {
-      const kept = keepsLargerFiles ? keepLargerFiles(planned, listings) : planned;
-      return assignTimes(kept, staging, listings, project);
-    },
+    findRefusals: (steps, staging) => findWideningSteps(steps, state.base, staging, repositories),
+    adjustSteps: (steps, listings, staging) =>
+      assignTimes(keepReplaced(project, steps, listings), staging, listings, project),
   };
-  const lockPath = locateWorkspaceRecords();
+  const [trash, lockPath] = [locateTrash(root), locateWorkspaceRecords()];
+  mkdirSync(lockPath, { recursive: true, mode: 0o700 });
   const { steps, error } = await receiveResults(source, target, { ...state, trash, lockPath });
 
   reportTrash(project, steps, trash);
@@ -51,16 +59,41 @@ export async function installResults(
     throw new Error(`${error.message}; fix that, or make git ignore it`, { cause: error });
   }
   if (error) throw error;
+  for (const [reason, names] of groupByReason(steps, 'keep')) {
+    project.report(
+      'failure',
+      `kept ${formatNames(names)}, which the command has removed: ${reason}`,
+    );
+  }
   return steps;
 }
 
-function reportTrash({ report }: Destination, steps: readonly InstallStep[], trash: string): void {
-  const removed = selectEntries(steps, 'remove').filter(({ kind }) => kind !== 'directory');
-  if (removed.length > 0) {
-    const names = formatNames(removed.map(({ name }) => name));
+function keepReplaced(
+  { keeps }: Destination,
+  steps: readonly InstallStep[],
+  listings: Listings,
+): readonly InstallStep[] {
+  if (keeps === 'none') return steps;
+  if (keeps === 'larger') return keepLargerFiles(steps, listings);
+  return steps.map((step) =>
+    step.action === 'install' ? { ...step, keepsPrevious: !step.isNew } : step,
+  );
+}
+
+function reportTrash(
+  { keeps, report }: Destination,
+  steps: readonly InstallStep[],
+  trash: string,
+): void {
+  const isTrashed = (step: InstallStep): boolean =>
+    step.action === 'remove' || (keeps === 'all' && step.action === 'install' && !step.isNew);
+  const files = steps.filter((step) => isTrashed(step) && step.entry.kind !== 'directory');
+  if (files.length > 0) {
+    const names = formatNames(files.map(({ entry }) => entry.name));
     const size = formatSize(sumSizes(listTree(trash, '.')));
-    report('notice', `the trash ${trash} (${size}) now has what the command has removed: ${names}`);
+    const what = keeps === 'all' ? 'your versions' : 'what the command has removed';
+    report('notice', `moved ${what} to the trash, ${trash} (${size} in all): ${names}`);
   }
-  const shrunk = describeShrunk(steps, 'a command', trash);
+  const shrunk = keeps === 'larger' && describeShrunk(steps, 'a command', trash);
   if (shrunk) report('notice', shrunk);
 }

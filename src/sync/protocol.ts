@@ -30,6 +30,10 @@ export interface PreparedWorkspace {
   readonly repositories: readonly string[];
   /** The command's working directory on the node. */
   readonly directory: string;
+  /** Each spelling of the project's path, with the path of its copy. */
+  readonly moves: readonly (readonly [from: string, to: string])[];
+  /** The names in the project of the request's `includedPaths`. */
+  readonly givenNames: readonly string[];
   /** The file that the command must lock. */
   readonly lockPath: string;
   readonly start: StartState;

@@ -13,6 +13,7 @@ import {
   serializeBase,
   updateBase,
 } from '../project/base.ts';
+import type { Include } from './project-record.ts';
 import { locateWorkspaceRecord } from './state-paths.ts';
 
 /** The record of one workspace. */
@@ -22,6 +23,9 @@ export interface SyncRecord {
   base: Base;
   /** The files that git tracks although they match an ignore rule. */
   forcedNames: readonly string[];
+  /** The project's included paths at the last upload, and those whose size the user has been told. */
+  includes: readonly Include[];
+  announcedIncludes: readonly Include[];
   /** The workspace's last `openedSeconds` and `marker`. */
   openedSeconds: number;
   marker: string;
@@ -37,6 +41,8 @@ export interface SyncRecord {
 
 const emptyRecord: Omit<SyncRecord, 'directory' | 'base'> = {
   forcedNames: [],
+  includes: [],
+  announcedIncludes: [],
   openedSeconds: 0,
   marker: '',
   pendingCommandCount: 0,

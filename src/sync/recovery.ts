@@ -5,8 +5,9 @@ import { isAtOrBelow, readDigest } from '../project/listing.ts';
 import { readLocalEntry, settleDownloads } from '../project/target.ts';
 import type { Comparison } from './comparison.ts';
 import { findExcluded } from './file-set.ts';
+import { hasInclude, isIncluded } from './include-plan.ts';
 import { applyUpdates, saveRecord, type SyncRecord } from './record.ts';
-import { isIncluded, readRemoteDigests } from './remote-listing.ts';
+import { readRemoteDigests } from './remote-listing.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Discards the base if the workspace was restored or cloned. Its old files would look like results. */
@@ -76,12 +77,14 @@ function forgetDeletedOpenFiles({ record, local, remote }: Comparison): void {
   applyUpdates(record, forgetNames(names));
 }
 
-/** Forgets the local deletion of included files, so that they are fetched again. */
-function forgetDeletedResults({ record, local, remote, report }: Comparison): void {
+/** Forgets what the user deleted while a path was not included, so that including it fetches those files. */
+function forgetDeletedResults({ record, local, remote, includes, report }: Comparison): void {
+  const added = includes.filter((include) => !hasInclude(record.includes, include));
+  const addedNames = added.map(({ name }) => name);
   const deleted = [...remote.entries.values()].filter(
     ({ name }) =>
+      isIncluded(addedNames, name) &&
       record.base.common.has(name) &&
-      isIncluded(local.includedNames, name) &&
       !readLocalEntry(local.root, name),
   );
   const names = [...findExcluded({ ...local, includedNames: [] }, remote, deleted)];

@@ -1,5 +1,4 @@
 /** Lists and hashes the files in a workspace. Nothing that the node reports is trusted. */
-import { isWithin } from '../core/text/path.ts';
 import { isForbiddenName, isTooLong } from '../project/fetchable.ts';
 import {
   type Entry,
@@ -10,6 +9,7 @@ import {
   listAncestors,
 } from '../project/listing.ts';
 import type { Writer } from '../project/writers.ts';
+import { isIncluded } from './include-plan.ts';
 import { findOpenNames, parseWriters } from './open-files.ts';
 import { readStatus, requestStatus } from './remote-status.ts';
 import { formatBatches, type ShellSession } from './shell-session.ts';
@@ -32,7 +32,7 @@ export interface ListingScope {
   readonly repositories: readonly string[];
   /** The directories whose children are needed. */
   readonly parents: ReadonlySet<string>;
-  /** The names of `--include`. */
+  /** The included paths. */
   readonly includedNames: readonly string[];
 }
 
@@ -147,11 +147,6 @@ function selectReachable(
     );
   }
   return reachable;
-}
-
-/** Returns whether a name is a path of `--include`, or lies below one. `.` includes every name. */
-export function isIncluded(includedNames: readonly string[], name: string): boolean {
-  return includedNames.some((top) => top === '.' || isWithin(name, top));
 }
 
 /** Parses the output of `describe`. */

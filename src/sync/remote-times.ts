@@ -51,15 +51,19 @@ export function planUploadTimes(
     .map(({ name, senderMs }) => ({ name, senderMs, hasNewContents: false }));
   const anchors = all.filter((anchor) => !isMisplaced(anchor));
   const touched = moved.map(({ name }) => remote.entries.get(name)!);
-  return { ...planTimes([...copies, ...moved], anchors), touched };
+  return { ...planTimes([...moved, ...liftEdits(sides, copies, moved)], anchors), touched };
 }
 
 function toCopy(sides: UploadSides, { name, version }: Entry): TimedCopy {
-  const { base, local, remote } = sides;
-  const [digest, previous] = [local.digests.get(name), base.common.get(name)?.digest];
-  const isEdited = digest !== undefined && !hasSameContents(digest, previous ?? '');
-  const hasNewContents = remote.entries.has(name) && (isEdited || isReverted(sides, name));
+  const hasNewContents =
+    sides.remote.entries.has(name) && (isEdited(sides, name) || isReverted(sides, name));
   return { name, senderMs: parseMtimeMs('local', version), hasNewContents };
+}
+
+/** Returns whether the user has given a file of the base other contents. */
+function isEdited({ base, local }: UploadSides, name: string): boolean {
+  const [digest, previous] = [local.digests.get(name), base.common.get(name)?.digest];
+  return digest !== undefined && previous !== undefined && !hasSameContents(digest, previous);
 }
 
 /** Returns whether an upload replaces a change that has been set aside. */
@@ -93,5 +97,19 @@ function isUnchanged({ base, local, remote }: UploadSides, name: string): boolea
     local.entries.get(name)?.version === localVersion &&
     remote.entries.get(name)?.version === remoteVersion &&
     !remote.openNames.has(name)
+  );
+}
+
+/** Makes each edit that has an old time newer than the `moved` files, which may be built from its previous version. */
+function liftEdits(
+  sides: UploadSides,
+  copies: readonly TimedCopy[],
+  moved: readonly TimedCopy[],
+): TimedCopy[] {
+  const newestMs = moved.reduce((newest, { senderMs }) => Math.max(newest, senderMs), -Infinity);
+  return copies.map((copy) =>
+    copy.senderMs <= newestMs && isEdited(sides, copy.name)
+      ? { ...copy, senderMs: newestMs + 0.001 }
+      : copy,
   );
 }

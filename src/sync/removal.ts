@@ -1,13 +1,12 @@
 /** Deletes a workspace for `dshctl clean`, unless that would destroy the only copy of a file. */
 import { existsSync, rmdirSync, rmSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { buildHostScript } from '../installation/installation.ts';
 import { findRejection } from '../project/base.ts';
 import { isForbiddenName } from '../project/fetchable.ts';
-import { type Entry, isBytecode, readDigest } from '../project/listing.ts';
-import { readLocalEntry } from '../project/target.ts';
+import { type Entry, isBytecode, readDigest, readReachableEntry } from '../project/listing.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
 import { type SyncRecord, withSyncRecord } from './record.ts';
 import { parseListing, readRemoteDigests } from './remote-listing.ts';
@@ -25,42 +24,65 @@ export interface StorageRemoval {
 const LOCK = String.raw`if [ -e "$storage" ]; then
   lock_workspace "$storage"
   lock_storage 0
-  printf '%s\0' "$lock" "$(readlink "$storage/origin")"
+  printf '%s\0' "$lock"
 fi`;
+
+const FIND_TRASHED = String.raw`[ ! -e "$storage/trash" ] || find "$storage/trash" -type f -printf '%p\0' -quit`;
 
 /**
  * Deletes a workspace and its local record.
  *
+ * @param project The project's path according to the local records. Without it, no file counts as saved.
  * @param isForced Whether to delete files that exist only there.
  * @throws If a command is using it, or if it has such files.
  */
 export async function removeWorkspace(
   login: FilteredLogin,
   storage: string,
+  project: string | undefined,
   isForced: boolean,
 ): Promise<StorageRemoval> {
   const shell = await startShellSession(login);
   try {
     const functions = buildHostScript(['workspace', 'remove-storage'], { storage });
-    const [lockPath, project = ''] = await shell.run(`${functions}\n${LOCK}`);
+    const [lockPath] = await shell.run(`${functions}\n${LOCK}`);
     if (lockPath === undefined) {
       await shell.run('remove_storage');
       return { hasExisted: false };
     }
+    // Another path would select the record of another workspace.
+    if (dirname(lockPath) !== storage) throw new Error('the node has named another workspace');
     return await withSyncRecord(lockPath, async (record) => {
-      if (!isForced) await checkSaved(shell, project, record);
+      if (!isForced) await checkSaved(shell, storage, project, record);
       await shell.run('cd /; remove_storage');
       rmSync(`${record.directory}/record`, { force: true });
       orUndefined(() => rmdirSync(record.directory));
-      const trash = locateTrash(project);
-      return { hasExisted: true, keptTrash: existsSync(trash) ? trash : undefined };
+      const trash = project && locateTrash(project);
+      return { hasExisted: true, keptTrash: trash && existsSync(trash) ? trash : undefined };
     });
   } finally {
     shell.close();
   }
 }
 
-async function checkSaved(shell: ShellSession, project: string, record: SyncRecord): Promise<void> {
+/** Throws if the workspace has a file without a local copy. */
+async function checkSaved(
+  shell: ShellSession,
+  storage: string,
+  project: string | undefined,
+  record: SyncRecord,
+): Promise<void> {
+  if (project === undefined) {
+    throw new Error(
+      'this machine has no record of its project; get what you need, and then pass --force',
+    );
+  }
+  const [trashed] = await shell.run(FIND_TRASHED);
+  if (trashed !== undefined) {
+    throw new Error(
+      `only the node has the files in ${storage}/trash; get what you need, and then pass --force`,
+    );
+  }
   const list = 'mkdir -p "$storage/files"; cd "$storage/files"; describe . -mindepth 1';
   const { entries } = parseListing(await shell.run(list));
   const files = [...entries.values()].filter(
@@ -87,13 +109,14 @@ async function checkSaved(shell: ShellSession, project: string, record: SyncReco
   );
 }
 
-/** A version that has reached the caller is saved, as long as the local file is still there. */
+/** Finds the local copy of a node's file. A version that has reached the caller is saved, as long as the local file is still there. */
 function findCopy(project: string, record: SyncRecord, remote: Entry) {
   const prefix = `${basename(project)}/`;
   const name = remote.name.startsWith(prefix)
     ? remote.name.slice(prefix.length)
     : `../${remote.name}`;
-  const read = (root: string) => (isForbiddenName(name) ? undefined : readLocalEntry(root, name));
+  const read = (root: string) =>
+    isForbiddenName(name) ? undefined : orUndefined(() => readReachableEntry(root, name));
   const rejection = findRejection(record.base, name, remote);
   const isCommon = record.base.common.get(name)?.remoteVersion === remote.version;
   const directory = rejection ? rejection.directory : isCommon && project;

@@ -2,13 +2,25 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import { formatNames } from '../core/text/name-list.ts';
-import { type BaseUpdate, parseBase, type Rejection, type RemoteChanges } from '../project/base.ts';
+import {
+  type BaseUpdate,
+  parseBase,
+  type Rejection,
+  type RemoteChanges,
+  serializeBase,
+} from '../project/base.ts';
 import { isTooLong } from '../project/fetchable.ts';
-import { groupByReason, type InstallStep, selectEntries } from '../project/install-plan.ts';
+import {
+  groupByReason,
+  type InstallStep,
+  selectEntries,
+  selectNames,
+} from '../project/install-plan.ts';
 import type { Entry } from '../project/listing.ts';
 import { receiveResults, type Source } from '../project/receive.ts';
 import { PROTECTED_REASON } from '../project/target.ts';
 import type { Comparison } from './comparison.ts';
+import { describeChoice, recordConflict } from './conflicts.ts';
 import { applyUpdates } from './record.ts';
 import { createSource } from './source.ts';
 import { locateConflicts } from './state-paths.ts';
@@ -28,8 +40,18 @@ export async function setAsideConflict(
   results: RemoteChanges,
   conflicts: string,
 ): Promise<void> {
-  const { workspace, record, report } = comparison;
-  const { directory } = await copyAside(comparison, results.changes, 'conflict');
+  const { workspace, record, local, report } = comparison;
+  const base = serializeBase(record.base);
+  const { directory, steps } = await copyAside(comparison, results.changes, 'conflict');
+  const changes = [...selectEntries(steps, 'install'), ...selectEntries(steps, 'skip')];
+  const { root, repositories } = local;
+  const remote = { remoteRoot: workspace.root, remoteNowMs: workspace.openedSeconds * 1000 };
+  recordConflict(
+    directory,
+    { ...results, changes, root, repositories, ...remote, base },
+    conflicts,
+  );
+
   const rejection = { remoteVersion: undefined, reason: 'conflict', directory } as const;
   applyUpdates(
     record,
@@ -40,6 +62,8 @@ export async function setAsideConflict(
     'failure',
     `the results from ${workspace.peer.host.name} are in ${directory}, and the project is unchanged, because of a conflict in ${conflicts}`,
   );
+  report('failure', describeChoice(directory));
+  await setAsideRefused(comparison, steps);
 }
 
 /** Copies the refused results into a new directory. Updates the record, and reports a failure. */
@@ -49,14 +73,16 @@ export async function setAsideRefused(
 ): Promise<void> {
   const refused = selectEntries(steps, 'refuse');
   if (refused.length === 0) return;
-  const { directory } = await copyAside(comparison, refused, 'refused');
-  for (const [reason, names] of groupByReason(steps, 'refuse')) {
+  const { directory, steps: copies } = await copyAside(comparison, refused, 'refused');
+  const remaining = new Set(selectNames(copies, 'refuse'));
+  const copied = steps.filter(({ entry }) => !remaining.has(entry.name));
+  for (const [reason, names] of groupByReason(copied, 'refuse')) {
     const explanation = reason === PROTECTED_REASON ? `${reason} (see --allow)` : reason;
-    comparison.report(
-      'failure',
-      `${formatNames(names)} went to ${directory} instead of the project: ${explanation}`,
-    );
+    const message = `${formatNames(names)} went to ${directory} instead of the project: ${explanation}`;
+    comparison.report('failure', message);
   }
+  // The parts of a repository must not meet in this directory either.
+  await setAsideRefused(comparison, copies);
 }
 
 /** Copies results into a new directory. They have then reached the caller, so local files may replace them. */

@@ -1,9 +1,10 @@
 /** Runs a series of scripts in one shell on a node, so that each takes a single round trip. */
 import type { Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { startProcess } from '../os/processes/child-process.ts';
 import { randomName } from '../os/random-name.ts';
+import { readTail } from '../os/streams/tail.ts';
+import { readListingLimitBytes } from '../project/size-limit.ts';
 import { FILTER_SCRIPT, type FilteredLogin } from '../ssh/filtered-login.ts';
 
 /** A remote shell. Variables, locks and the working directory last from one script to the next. */
@@ -12,7 +13,7 @@ export interface ShellSession {
    * Runs a script, and returns the fields that it prints, each of which must end with NUL. The
    * script is sent at once, even if earlier ones have not finished.
    *
-   * @throws A `NodeError` with the last line of stderr, if the shell exits.
+   * @throws A `NodeError` with the last line of stderr, if the shell exits, or prints too much.
    */
   run(script: string): Promise<string[]>;
   /** Lets the shell exit. */
@@ -25,13 +26,17 @@ export class NodeError extends Error {}
 /** This many paths of the maximum length still fit into one command line. */
 const OPERANDS_MAX = 250;
 
+/** Roughly what a string takes in memory, besides its characters. */
+const STRING_OVERHEAD_BYTES = 32;
+
 /** Starts the shell, without waiting for the node. */
 export async function startShellSession({ host, env }: FilteredLogin): Promise<ShellSession> {
+  const limitBytes = readListingLimitBytes();
   const argv = ['sh', '-c', FILTER_SCRIPT, 'sh', host.name, 'exec sh'];
   const child = await startProcess(argv, { env, cwd: '/' });
-  const errors = text(child.stderr!);
+  const errors = readTail(child.stderr!);
   const marker = randomName(16);
-  const responses = splitResponses(child.stdout!, marker);
+  const responses = splitResponses(child.stdout!, marker, limitBytes);
 
   async function run(script: string): Promise<string[]> {
     // The shell runs nothing before it has read the closing brace, so a truncated script is harmless.
@@ -45,12 +50,24 @@ export async function startShellSession({ host, env }: FilteredLogin): Promise<S
   return { run, close: () => child.stdin!.end() };
 }
 
-/** Yields the fields before each marker. */
-async function* splitResponses(output: Readable, marker: string): AsyncGenerator<string[], void> {
+/** Yields the fields before each marker. Throws once all fields together would take too much memory. */
+async function* splitResponses(
+  output: Readable,
+  marker: string,
+  limitBytes: number,
+): AsyncGenerator<string[], void> {
   let fields: string[] = [];
   let partial = '';
-  for await (const chunk of output.setEncoding('utf8')) {
-    const parts = `${partial}${chunk}`.split('\0');
+  let totalBytes = 0;
+  for await (const chunk of output.setEncoding('utf8') as AsyncIterable<string>) {
+    const parts = chunk.split('\0');
+    totalBytes += chunk.length + parts.length * STRING_OVERHEAD_BYTES;
+    if (totalBytes > limitBytes) {
+      throw new NodeError(
+        'the workspace has too many files to list; make git ignore some, or raise DSH_SNAPSHOT_LIMIT',
+      );
+    }
+    parts[0] = partial + parts[0];
     partial = parts.pop()!;
     for (const field of parts) {
       if (!field.endsWith(marker)) {

@@ -2,7 +2,9 @@
  * Names what `dsh --sync` keeps in the caller's state directory:
  *
  *     workspaces/KEY/record    the record of a workspace (`record.ts`)
+ *     projects/KEY             the record of a project (`project-record.ts`)
  *     conflicts/NAME           results that could not be installed in their project
+ *     conflicts/.NAME          what `dshctl accept` needs to install them (`conflicts.ts`)
  *     trash/NAME               the files that commands have removed from a project
  */
 import { homedir } from 'node:os';
@@ -20,9 +22,19 @@ export function locateWorkspaceRecord(lockPath: string): string {
   return `${locateWorkspaceRecords()}/${hashValue(lockPath)}`;
 }
 
+/** Returns the directory of all project records. */
+export function locateProjectRecords(): string {
+  return `${getStateHome()}/${HOME_STATE_DIRECTORY}/projects`;
+}
+
 /** Returns the directory of all conflicts. Unlike a record, these files outlive the demo. */
 export function locateConflicts(): string {
   return `${homedir()}/${HOME_STATE_DIRECTORY}/conflicts`;
+}
+
+/** Returns the manifest of a conflict's directory. It is outside, where no result can replace it. */
+export function locateManifest(directory: string): string {
+  return `${locateConflicts()}/.${basename(directory)}`;
 }
 
 /** Returns a project's trash, which may not exist. It too outlives the demo. */

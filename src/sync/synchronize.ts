@@ -7,8 +7,10 @@ import { describeRemoval } from '../installation/node-storage.ts';
 import { sumSizes } from '../project/listing.ts';
 import { describeOmitted } from '../project/selection.ts';
 import type { CommandContext, Comparison } from './comparison.ts';
+import { reportUnresolved } from './conflicts.ts';
 import { fetchChanges } from './fetch.ts';
-import type { FileSet, LocalFiles } from './file-set.ts';
+import { checkProjectSize, type FileSet, type LocalFiles } from './file-set.ts';
+import { hasInclude, isIncluded } from './include-plan.ts';
 import type { StartState } from './protocol.ts';
 import { saveRecord, type SyncRecord, withSyncRecord } from './record.ts';
 import { detectRestore, recoverRecord } from './recovery.ts';
@@ -53,7 +55,7 @@ export function prepareWorkspace(
       if (outcome !== 'unchanged') saveRecord(record);
       if (outcome === 'conflict') {
         throw new Error(
-          'the command was not started, because earlier results had a conflict; run it again',
+          'the command was not started, because earlier results had a conflict; to use your own files, run it again',
         );
       }
 
@@ -62,7 +64,13 @@ export function prepareWorkspace(
       const isCovered = [...files.parents].every(
         (name) => !comparison.remote.prunedNames.has(name),
       );
-      if (!isCovered || !(await sendChanges({ ...comparison, local: files }))) continue;
+      if (!isCovered) continue;
+      // This follows the fetch, so that the limit never holds back an included result.
+      checkProjectSize(files);
+      announceIncludes({ ...comparison, local: files });
+      if (!(await sendChanges({ ...comparison, local: files }))) continue;
+      reportUnresolved(files.root, project.report);
+      record.includes = project.includes;
       record.pendingCommandCount += 1;
       saveRecord(record);
       await awaitClockTick(workspace);
@@ -117,6 +125,28 @@ function announceWorkspace(
   }
 }
 
+/** Names the remembered paths that are about to go to this node for the first time. */
+function announceIncludes(comparison: Comparison<LocalFiles>): void {
+  const { workspace, record, local, includes, givenNames, report } = comparison;
+  const announced = includes.filter((include) => hasInclude(record.announcedIncludes, include));
+  const labels: string[] = [];
+  for (const include of includes.filter((each) => !announced.includes(each))) {
+    const entries = local.entries.filter(({ name }) => isIncluded([include.name], name));
+    const isGiven = isIncluded(givenNames, include.name);
+    if (isGiven || entries.length > 0) announced.push(include);
+    if (!isGiven && entries.length > 0) {
+      labels.push(`${include.name} (${formatSize(sumSizes(entries))})`);
+    }
+  }
+  record.announcedIncludes = announced;
+  if (labels.length === 0) return;
+  const node = workspace.peer.host.name;
+  report(
+    'notice',
+    `also sending the included paths to ${node} (see dshctl uninclude): ${formatNames(labels)}`,
+  );
+}
+
 async function compare(
   workspace: Workspace,
   { files: local, listing, ...context }: Project,
@@ -135,8 +165,8 @@ async function awaitClockTick(workspace: Workspace): Promise<void> {
 }
 
 /** Names the paths of `--include` that the node lacks, because they may be mistyped. */
-function reportMissingIncludes({ local, remote, report }: Comparison): void {
-  for (const name of local.includedNames) {
+function reportMissingIncludes({ givenNames, remote, report }: Comparison): void {
+  for (const name of givenNames) {
     if (name === '.' || remote.entries.has(name)) continue;
     report('notice', `--include ${name}: the node has no file or directory of that name`);
   }

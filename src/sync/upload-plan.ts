@@ -3,12 +3,15 @@ import { type BaseUpdate, findRejection } from '../project/base.ts';
 import { type Entry, listAncestors } from '../project/listing.ts';
 import { type Conflict, reconcile } from '../project/reconcile.ts';
 import type { UploadSides } from './comparison.ts';
+import { isIncluded } from './include-plan.ts';
 import { type Clocks, planUploadTimes, type UploadTimes } from './remote-times.ts';
 
 /** What to do on the node. */
 export interface UploadPlan extends UploadTimes {
   /** The node's entries to delete first. Children precede their directory. */
   readonly removals: readonly Entry[];
+  /** The files among them that move to the node's trash, because each may be the last copy of a checkpoint. */
+  readonly trashed: readonly Entry[];
   /** The files and links to send. */
   readonly files: readonly Entry[];
   /** The names to move into place: each of `files`, or the topmost new directory above it. */
@@ -48,6 +51,7 @@ export function planUpload(sides: UploadSides, clocks: Clocks): UploadPlan {
   return {
     ...planUploadTimes(sides, files, clocks),
     removals: plan.remoteRemovals,
+    trashed: plan.remoteRemovals.filter((entry) => needsTrash(sides, entry)),
     files,
     moves: listMoves(files, remote.entries, plan.remoteRemovals),
     directories: plan.uploads.filter(({ kind }) => kind === 'directory').map(({ name }) => name),
@@ -65,6 +69,12 @@ function isWithheld(sides: UploadSides, name: string): boolean {
   return (
     isShared && !!findRejection(base, name, remote.entries.get(name)) && !isEdited(sides, name)
   );
+}
+
+/** Returns whether a removal is that of an included file. What has been set aside has a local copy. */
+function needsTrash({ base, includedNames }: UploadSides, entry: Entry): boolean {
+  const { name, kind } = entry;
+  return kind === 'file' && isIncluded(includedNames, name) && !findRejection(base, name, entry);
 }
 
 function isEdited({ base, local }: UploadSides, name: string): boolean {

@@ -2,11 +2,18 @@
 import { dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
+import { formatSize } from '../core/text/quantity.ts';
 import { randomName } from '../os/random-name.ts';
 import { ignoreMissing } from '../os/system-error.ts';
 import { type Base, type BaseUpdate, forgetNames } from '../project/base.ts';
 import { dependsOnLocation, isForbiddenName } from '../project/fetchable.ts';
-import { DIRECTORY_DIGEST, type Entry, getStableVersion, readDigest } from '../project/listing.ts';
+import {
+  DIRECTORY_DIGEST,
+  type Entry,
+  getStableVersion,
+  readDigest,
+  sumSizes,
+} from '../project/listing.ts';
 import { InterruptedError, sendFiles } from '../project/rsync.ts';
 import { selectSendable } from '../project/tree.ts';
 import { getKind } from './changes.ts';
@@ -31,7 +38,9 @@ export async function sendChanges(comparison: Upload): Promise<boolean> {
   const local = listLocal(comparison);
   const absentNames = listAbsent(comparison, local.entries);
   const clocks = { localNowMs: Date.now(), remoteNowMs: workspace.openedSeconds * 1000 };
-  const plan = planUpload({ base: record.base, local, absentNames, remote, isShared }, clocks);
+  const includedNames = [...record.includes, ...comparison.includes].map(({ name }) => name);
+  const sides = { base: record.base, local, absentNames, includedNames, remote, isShared };
+  const plan = planUpload(sides, clocks);
   checkBlocked(comparison, plan);
   reportDifferences(comparison, plan);
   applyUpdates(record, plan.updates);
@@ -118,6 +127,7 @@ async function upload(
   const getDigest = (name: string): string =>
     digests.get(name) ?? record.base.common.get(name)!.digest;
   const staging = `${dirname(workspace.lockPath)}/incoming.${randomName(8)}`;
+  const trash = `${dirname(workspace.lockPath)}/trash/${new Date().toISOString().replaceAll(':', '')}`;
   await stageFiles(comparison, plan.files, staging);
 
   const copies = [...plan.files, ...plan.touched].map(({ name }): BaseUpdate => {
@@ -125,8 +135,9 @@ async function upload(
   });
   applyUpdates(record, copies);
   saveRecord(record);
-  const versions = await commitUpload(comparison, plan, staging);
+  const versions = await commitUpload(comparison, plan, { staging, trash });
   if (!versions) return false;
+  reportTrash(comparison, plan, trash);
   applyUpdates(record, listUpdates(plan, record.base, versions));
   return true;
 }
@@ -146,6 +157,16 @@ async function stageFiles(
     await workspace.shell.run('remove_uploads');
     throw new NodeError((error as Error).message, { cause: error });
   }
+}
+
+function reportTrash({ workspace, report }: Upload, { trashed }: UploadPlan, trash: string): void {
+  if (trashed.length === 0) return;
+  const names = formatNames(trashed.map(({ name }) => name));
+  const place = `${workspace.peer.host.name}:${trash} (${formatSize(sumSizes(trashed))})`;
+  report(
+    'notice',
+    `moved the included files that are gone locally to the trash in ${place}, until you clean the workspace: ${names}`,
+  );
 }
 
 /** Returns the updates that record a committed plan. */

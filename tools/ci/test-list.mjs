@@ -229,7 +229,11 @@ export const guides = {
   sync: {
     'e2e/sync/rules': ALL,
     'e2e/sync/writers': ['a descriptor'],
+    'unit/sync/decisions': ALL,
+    'unit/sync/local-run': ALL,
+    'unit/sync/scenarios': ALL,
     'unit/sync/synchronize': ALL,
+    'unit/sync/untrusted-node': ALL,
   },
   // Installing PyTorch would exceed the budget, so `e2e/docs/training` runs only in `test:all`. These
   // tests cover its steps with smaller programs.

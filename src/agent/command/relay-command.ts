@@ -1,7 +1,7 @@
 /** Sends a command to its runner, and routes the runner's frames to the client or the state machine. */
 import type { CommandEvent } from '../../core/command/transition.ts';
 import { formatGpuLock, gpuEnvironment } from '../../core/gpus.ts';
-import { appendLaunchParameters, omitVariables } from '../../core/wire/command.ts';
+import { appendLaunchParameters } from '../../core/wire/command.ts';
 import { readNewestCtimeMs } from '../../core/wire/file-report.ts';
 import { type Frame, type FrameType, isFinalFrame } from '../../core/wire/frame.ts';
 import { checkClockSkew } from '../filesystem/mounts/clock-skew.ts';
@@ -80,10 +80,7 @@ export function relayCommand(
 function encodeStart(request: JobRequest, { placement, files }: PreparedNode): Uint8Array {
   const { gpus, nice, isLocal, resourceLock } = placement;
   const { environmentOverrides = [] } = files.launchParameters;
-  const { omittedVariables } = files;
-  const command = omittedVariables
-    ? omitVariables(request.command, omittedVariables)
-    : request.command;
+  const command = files.adaptCommand?.(request.command) ?? request.command;
   return appendLaunchParameters(command, {
     resourceLock,
     minNice: isLocal ? 0 : nice,

@@ -3,10 +3,12 @@ import type { StartFailure } from '../../core/command/command-state.ts';
 import { softwareVariables } from '../../core/software-variables.ts';
 import {
   decodeCommandFields,
+  editCommandText,
   type LaunchParameters,
   readCommandText,
 } from '../../core/wire/command.ts';
 import { readCommandContext } from '../../export-policy/command-grants.ts';
+import { relocate } from '../../handover/node/relocation.ts';
 import { readLocalMounts } from '../../os/mounts/local-mounts.ts';
 import type { PreparedWorkspace, Reporter, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
@@ -30,6 +32,8 @@ interface Sync extends SyncTarget {
 }
 
 const WAIT_NOTICE_MS = 3000;
+/** With the caller's HOME, the runner would translate a directory below it. */
+const omittedVariables = new Set<string>(['HOME', ...softwareVariables]);
 
 /** The workspaces of the commands that are running. */
 const running = new Set<PreparedWorkspace>();
@@ -84,8 +88,7 @@ function createFiles(
   running.add(prepared);
   return {
     launchParameters: { ...launchParameters, directory, storageLocks: [lockPath] },
-    // With the caller's HOME, the runner would translate a directory below it.
-    omittedVariables: ['HOME', ...softwareVariables],
+    adaptCommand: (command) => adaptCommand(command, prepared),
     subscribe(listener) {
       onFailure = (message) => listener({ kind: 'failure', message });
     },
@@ -102,6 +105,15 @@ function createFiles(
       sync.controller.abort();
     },
   };
+}
+
+/** Points the command's paths into the workspace, and omits the variables that describe the caller. */
+function adaptCommand(command: Uint8Array, { moves }: PreparedWorkspace): Uint8Array {
+  return editCommandText(command, (bytes, kind) => {
+    const text = Buffer.from(bytes).toString('latin1');
+    if (kind === 'environment' && omittedVariables.has(text.split('=', 1)[0]!)) return undefined;
+    return Buffer.from(relocate(text, moves), 'latin1');
+  });
 }
 
 /** Performs a request after the earlier ones for the same directory. Never rejects. */

@@ -195,23 +195,34 @@ export function appendLaunchParameters(
   return concatChunks([command, fields], command.byteLength + fields.byteLength);
 }
 
-/** Returns an encoded command without some of its environment variables. It must be well formed. */
-export function omitVariables(command: Uint8Array, names: readonly string[]): Uint8Array {
+/**
+ * Returns an encoded command with other arguments and environment variables. It must be well formed.
+ *
+ * @param edit Gets each argument and each `NAME=value`, and returns its replacement, or undefined to
+ *   omit it.
+ */
+export function editCommandText(
+  command: Uint8Array,
+  edit: (text: Uint8Array, kind: 'arguments' | 'environment') => Uint8Array | undefined,
+): Uint8Array {
   const view = new DataView(command.buffer, command.byteOffset, command.byteLength);
-  const decoder = new TextDecoder();
-  const kept: Uint8Array[] = [];
-  let length = 0;
+  const fields: Uint8Array[] = [];
   for (let at = 0; at < command.byteLength; ) {
+    const tag = view.getUint16(at);
     const field = command.subarray(at, at + FIELD_HEADER_BYTES + view.getUint32(at + 2));
-    const isVariable = view.getUint16(at) === commandFields.environment.tag;
-    const entry = isVariable ? decoder.decode(field.subarray(FIELD_HEADER_BYTES)) : '';
     at += field.byteLength;
-    if (names.includes(entry.split('=', 1)[0]!)) continue;
-    kept.push(field);
-    length += field.byteLength;
+    const kind = textKinds.find((each) => commandFields[each].tag === tag);
+    const text = kind && edit(field.subarray(FIELD_HEADER_BYTES), kind);
+    if (!kind) fields.push(field);
+    else if (text) fields.push(encodeFields(commandFields, { [kind]: [text] }));
   }
-  return concatChunks(kept, length);
+  return concatChunks(
+    fields,
+    fields.reduce((sum, { byteLength }) => sum + byteLength, 0),
+  );
 }
+
+const textKinds = ['arguments', 'environment'] as const;
 
 /**
  * Returns the leading arguments of an encoded command for display, stopping once their total length

@@ -37,7 +37,9 @@ export async function removeStorage(argument: string, isForced: boolean): Promis
   const host = { name: destination, destination, isLocal: false };
   const shell = { argv: recordedShell ?? splitRemoteShellCommand(), timeoutMs: TIMEOUT_MS };
   const removal = isWorkspace(directory)
-    ? openFilteredLogin(host, shell).then((login) => removeWorkspace(login, directory, isForced))
+    ? openFilteredLogin(host, shell).then((login) =>
+        removeWorkspace(login, directory, records[0]?.storage?.path, isForced),
+      )
     : removeMountedStorage(host, shell, directory);
   const { hasExisted, keptTrash } = await removal.catch(({ message }: Error) => {
     throw new Error(`cannot delete ${name}: ${message}`);

@@ -1,12 +1,14 @@
 /** One login to the node of a handed-over job, for requests (`../node/serve.ts`) and for rsync. */
 import { once } from 'node:events';
-import { createInterface } from 'node:readline';
-import { text } from 'node:stream/consumers';
+import type { Readable } from 'node:stream';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { installationRoot } from '../../installation/installation.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
+import { createLineSplitter } from '../../os/streams/line-splitter.ts';
+import { readTail } from '../../os/streams/tail.ts';
 import type { RsyncPeer } from '../../project/rsync.ts';
+import { readListingLimitBytes } from '../../project/size-limit.ts';
 import { FILTER_SCRIPT, type FilteredLogin, openFilteredLogin } from '../../ssh/filtered-login.ts';
 import { failureReason, type Host } from '../../ssh/remote-command.ts';
 import { dshctlCommand } from '../../ssh/remote-dshctl.ts';
@@ -58,11 +60,12 @@ async function startServer({ host, env }: FilteredLogin): Promise<Server> {
   const dshctl = host.isLocal
     ? quoteForShell(`${installationRoot()}/bin/dshctl`)
     : dshctlCommand(host.name, []);
+  const limitBytes = readListingLimitBytes();
   const argv = ['sh', '-c', FILTER_SCRIPT, 'sh', 'node', dshctl, '__handover'];
   const server = await startProcess(argv, { env });
   const exited = once(server, 'exit');
-  const stderr = text(server.stderr!);
-  const responses = createInterface(server.stdout!)[Symbol.asyncIterator]();
+  const stderr = readTail(server.stderr!);
+  const responses = splitLines(server.stdout!, host, limitBytes);
 
   return {
     async call(op, ...args) {
@@ -77,6 +80,23 @@ async function startServer({ host, env }: FilteredLogin): Promise<Server> {
       await exited;
     },
   };
+}
+
+/** Yields the lines of a node's responses. Throws at one that would take too much memory. */
+async function* splitLines(
+  output: Readable,
+  host: Host,
+  limitBytes: number,
+): AsyncGenerator<string> {
+  const splitter = createLineSplitter(limitBytes);
+  for await (const chunk of output) {
+    yield* splitter.push(chunk);
+    if (splitter.error) {
+      throw new Error(
+        `${host.name} has sent ${splitter.error}; to accept that, raise DSH_SNAPSHOT_LIMIT`,
+      );
+    }
+  }
 }
 
 function explainExit(status: number | null, stderr: string): string {

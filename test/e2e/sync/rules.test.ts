@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 import { environment, refusals } from './rules/commands.ts';
 import { cleaning, fileSet } from './rules/files.ts';
-import { concurrency, safety } from './rules/safety.ts';
+import { concurrency, safety, sequences } from './rules/safety.ts';
 
 describe('dsh --sync', { tags: syncTags }, () => {
   const { run } = useSyncHosts();
@@ -11,6 +11,7 @@ describe('dsh --sync', { tags: syncTags }, () => {
   describe.for([
     ['copies one set of files', fileSet],
     ['loses no work', safety],
+    ['leaves what local runs would', sequences],
     ['concurrent commands', concurrency],
     ["uses the node's environment", environment],
     ['refuses', refusals],

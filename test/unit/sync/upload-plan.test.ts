@@ -32,9 +32,20 @@ function plan(baseTree: string, localTree: string, remoteTree: string, options: 
     prunedNames: new Set(options.pruned),
     openNames: new Set(options.open),
   };
-  const sides = { base, local, absentNames, remote, isShared: options.isShared ?? false };
-  const { removals, moves, directories, blocked, divergedNames } = planUpload(sides, clocks);
+  const sides = {
+    base,
+    local,
+    absentNames,
+    includedNames: ['out'],
+    remote,
+    isShared: options.isShared ?? false,
+  };
+  const { trashed, removals, moves, directories, blocked, divergedNames } = planUpload(
+    sides,
+    clocks,
+  );
   return [
+    ...trashed.map(({ name }) => `trash:${name}`),
     ...removals.map(({ name }) => `remove:${name}`),
     ...moves.map((name) => `move:${name}`),
     ...directories.map((name) => `mkdir:${name}`),
@@ -53,6 +64,7 @@ test.each([
   ["a directory and the node's link", '', 'd/', 'd>/data', {}, ''],
   ['a file behind that link', '', 'd/ d/a=1', 'd>/data', {}, 'blocked:d/a:d'],
   ['a removal that has not been fetched', 'a=1', 'a=1', '', {}, 'diverged:a'],
+  ['an included file', 'out=1 a=1', '', 'out=1 a=1', {}, 'trash:out remove:out remove:a'],
   ['a conflict', 'a=1', 'a=1', 'a=2 b=1', { rejected: ['a', 'b'] }, 'remove:b move:a'],
   [
     'a conflict while another command runs',
@@ -89,7 +101,7 @@ function planTimes(changes: { local?: Entry; remote?: Entry; remoteSeconds?: num
   const remote = { entries: list('remote'), prunedNames: new Set([]), openNames: new Set([]) };
   const local = { entries: list('local'), digests };
   const { times, touched } = planUpload(
-    { base, local, absentNames: [], remote, isShared: false },
+    { base, local, absentNames: [], includedNames: [], remote, isShared: false },
     clocks,
   );
   const inPlace = touched.map(({ name }) => name).join('');

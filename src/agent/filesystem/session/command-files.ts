@@ -12,8 +12,8 @@ import type { AwaitWrites } from '../../transport/write-barriers.ts';
 export interface CommandFiles {
   /** What the runner must know about the files. */
   readonly launchParameters: LaunchParameters;
-  /** The names of the caller's environment variables that the command must not get. */
-  readonly omittedVariables?: readonly string[];
+  /** Returns an encoded command with the arguments and variables that suit these files. */
+  adaptCommand?(command: Uint8Array): Uint8Array;
   /** Resolves when the remote node has been notified of all local changes so far. */
   flushInvalidations?(): Promise<void>;
   readonly awaitWrites?: AwaitWrites;

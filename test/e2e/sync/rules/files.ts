@@ -130,6 +130,21 @@ export const cleaning: SyncCase[] = [
     '1 1',
   ],
   [
+    "needs --force for the node's trash",
+    `$S --include results --sh 'mkdir results; touch results/a results/r'; rm results/r; $S true
+    dshctl clean pod:.; echo $?; dshctl clean --force pod:. >&2; echo $?`,
+    '1 0',
+    /only the node has the files in \/root\/\S+\/trash;/,
+  ],
+  [
+    "takes the project's path from no node",
+    `mkdir ../private; echo secret >../private/key; $S true
+    on_pod 'ln -sfn /home/anna/private ../../origin; mkdir ../private; echo secret >../private/key; rm .gitignore main.sh'
+    dshctl clean pod:.; echo $?`,
+    '1',
+    /only the node has \.\.\/private\/key;/,
+  ],
+  [
     'never deletes one that is in use',
     `start :; dshctl clean --force pod:.; echo $?; finish`,
     '1 0',

@@ -27,7 +27,7 @@ export const safety: SyncCase[] = [
   [
     'a removed file moves to the trash, whoever has created it',
     `echo s >source; $S --sh 'echo j >journal'; $S rm journal source 2>~/notice; ls
-    dshctl clean --force pod:. >&2; cd $(grep -oP '(?<=the trash )\\S+(?= \\(4B\\))' ~/notice); cat journal source`,
+    dshctl clean --force pod:. >&2; cd $(grep -oP '(?<=the trash, )\\S+(?= \\(4B)' ~/notice); cat journal source`,
     'main.sh j s',
   ],
   ...['rm -r ../../*', 'rm -r $PWD', 'rm -r *'].map(
@@ -98,11 +98,11 @@ export const safety: SyncCase[] = [
     'a z b y',
   ],
   [
-    'an ignored result that is deleted locally',
-    `$S --include results --sh 'mkdir results; echo 1 >results/r'; rm -r results
+    'an included path that is deleted locally',
+    `$S --include results --sh 'mkdir results; echo 1 >results/r'; git clean -qfdX; $S ls results; ls
     $S --include results true; cat results/r; $S true 2>&1`,
-    '1',
-    /fetching again.*results\/r/,
+    'r main.sh 1',
+    /results is no longer included[^]*fetching again.*results\/r/,
   ],
   [
     'a file that is deleted during a conflict',
@@ -114,6 +114,80 @@ export const safety: SyncCase[] = [
     `mkdir d; touch d/f; $S --sh 'rm -r d; ln -s /usr d; ln -s d/../x l'; $S readlink d; ls`,
     '/usr d main.sh',
     /in place of your d\/f\n/,
+  ],
+];
+
+const OUTPUT_RULES = String.raw`printf 'out: src\n\t@cp src out\nclean:\n\t@rm out\n' >Makefile`;
+const STUDY = `import os, sqlite3, sys
+db = sqlite3.connect("study.db"); db.execute("pragma journal_mode=wal"); db.execute("create table if not exists t(x)")
+for row in range(int(sys.argv[1])): db.execute("insert into t values(?)", (row,)); db.commit()
+print(db.execute("select count(*) from t").fetchone()[0], flush=True)
+if sys.argv[2:]: os._exit(1)
+db.close()`;
+
+/** Commands that run one after another. */
+export const sequences: SyncCase[] = [
+  [
+    'make clean, and then make',
+    `${OUTPUT_RULES}; echo v1 >src; make; echo v2 >src; $S make clean; $S make; cat out`,
+    'v2',
+  ],
+  [
+    'make after a conflict in another file',
+    `${OUTPUT_RULES}; echo v1 >src; $S make; echo v2 >src; start 'make; echo theirs >notes'
+    echo mine >notes; finish; $S make; $S cat out`,
+    '1 v2',
+  ],
+  [
+    'a killed run that is resumed on another node keeps its SQLite rows',
+    `echo '${STUDY}' >study.py; $S python3 study.py 10 killed; ls study.db-wal
+    dsh --sync -H locked python3 study.py 90; python3 study.py 0; $S python3 study.py 0`,
+    '10 study.db-wal 100 100 100',
+  ],
+  [
+    'a forgotten --include still sends data, and fetches checkpoints',
+    `mkdir build; echo old >build/data; $S --include build --include results --sh 'mkdir results; echo 100 >results/last'
+    $S true; echo new >build/data; $S --sh 'cat build/data; echo 9000 >results/last'; cat results/last`,
+    'new 9000',
+  ],
+  [
+    'the named command ends an inclusion',
+    `$S --include results --sh 'mkdir results; echo 1 >results/r' 2>~/notice; dshctl uninclude | grep -c $PWD
+    eval "$(grep -o 'dshctl uninclude .*' ~/notice)" >&2; $S --sh 'echo 2 >results/r'; cat results/r
+    dshctl uninclude results; echo $?`,
+    '1 1 1',
+    /results is no longer included\n.*stay on pod: results\/;.*\n.*results is not included/,
+  ],
+  [
+    'the named command continues from the real run instead of a local trial',
+    `mkdir results; echo 5 >results/last; $S --sh 'echo 9000 >results/last'; $S --include results true 2>~/notice
+    eval "$(grep -o 'dshctl accept .*' ~/notice)" >&2; echo $?; $S cat results/last
+    cat ~/.local/state/dsh/trash/$(basename $PWD)-*/results/last; dshctl accept .; echo $?`,
+    '0 9000 5 1',
+  ],
+  [
+    'without that, the next command names the real run',
+    `mkdir results; echo 5 >results/last; $S --sh 'echo 9000 >results/last'; $S --include results true
+    $S cat results/last 2>~/notice; cat $(grep -oP '(?<=results are in )[^;]+' ~/notice)/results/last`,
+    '5 9000',
+  ],
+  [
+    'an included checkpoint beyond the size limit',
+    `export DSH_SNAPSHOT_LIMIT=1M; $S --include results --sh 'mkdir results; head -c 2M /dev/zero >results/m'
+    $S true; echo $? $(wc -c <results/m)`,
+    '0 2097152',
+  ],
+  [
+    'paths into the project, also through a link',
+    `ln -s $PWD $PWD.link; REAL=$PWD; cd $PWD.link
+    OUT=$REAL/b $S sh -c 'mkdir \${0#*=}; touch \${0#*=}/a $OUT' --out=$PWD/runs
+    ls runs/a b; $S echo $REAL-2 | grep -c ^$REAL-2$`,
+    'b runs/a 1',
+  ],
+  [
+    "a file that gets dsh's own output",
+    `$S true; $S --sh 'echo step; touch result' >train.log 2>~/notice; $S cat train.log; cat ~/notice`,
+    'step',
   ],
 ];
 

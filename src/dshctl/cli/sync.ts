@@ -1,0 +1,47 @@
+/** Defines the commands for projects that are copied with `dsh --sync`. */
+import type { Command } from '@commander-js/extra-typings';
+import { formatExamples } from '../../cli/program.ts';
+
+/** Adds `dshctl accept` to the program. */
+export function defineAccept(program: Command): void {
+  program
+    .command('accept')
+    .summary("continue from a node's results after a conflict")
+    .description(
+      'After a conflict, dsh --sync leaves the project unchanged, and puts all results in DIR. Install them in the project, and apply the removals of their command. ' +
+        "Every local file that they replace or remove moves to the project's trash. This needs no connection to the node, and DIR stays as it is. " +
+        'The exit status is 1 if a result is refused, such as a .gitignore that ignores less.',
+    )
+    .argument('<DIR>', 'the directory that dsh has named')
+    .addHelpText(
+      'after',
+      formatExamples([
+        "Prefer the node's checkpoint to a local one",
+        'dshctl accept ~/.local/state/dsh/conflicts/gpt-2027-01-05-Xk3dQe',
+      ]),
+    )
+    .action(async (directory) => {
+      const { accept } = await import('../results/accept.ts');
+      process.exitCode = await accept(directory);
+    });
+}
+
+/** Adds `dshctl uninclude` to the program. */
+export function defineUninclude(program: Command): void {
+  program
+    .command('uninclude')
+    .summary('stop copying a path of dsh --sync --include')
+    .description(
+      "A path of dsh --sync --include stays included in its project's later commands, on every node. Stop including each PATH, and the included paths below it. " +
+        'No file is deleted, locally or on a node. Without arguments, list the included paths of all projects.',
+    )
+    .argument('[PATH...]', 'an included path')
+    .addHelpText(
+      'after',
+      formatExamples(['Leave new checkpoints on the node', 'dshctl uninclude checkpoints']),
+    )
+    .action(async (paths) => {
+      const { uninclude } = await import('../results/uninclude.ts');
+      process.exitCode = uninclude(paths);
+    });
+}

@@ -1,0 +1,16 @@
+/** Implements `dshctl accept`. `src/sync/accept.ts` does the work. */
+import { dshctlStatuses } from '../../cli/exit-status.ts';
+import { printDiagnostic, printLines } from '../../cli/output.ts';
+import { cleanText } from '../../core/text/clean-text.ts';
+import { acceptResults } from '../../sync/accept.ts';
+
+/** Installs the results of a conflict in their project, and returns the exit status. */
+export async function accept(directory: string): Promise<number> {
+  let status: number = dshctlStatuses.success;
+  const root = await acceptResults(directory, (kind, message) => {
+    if (kind === 'failure') status = dshctlStatuses.failure;
+    printDiagnostic(message);
+  });
+  printLines([cleanText(`installed the results in ${root}`, Infinity)]);
+  return status;
+}

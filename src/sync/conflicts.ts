@@ -1,0 +1,58 @@
+/** Remembers each conflict, so that the user can continue from its results with `dshctl accept`. */
+import { quoteIfNeeded } from '../core/text/shell-command.ts';
+import { readText } from '../os/read-files.ts';
+import { updateFile } from '../os/write-files.ts';
+import type { RemoteChanges, StoredBase } from '../project/base.ts';
+import { readProjectRecord, updateProjectRecord } from './project-record.ts';
+import type { Reporter } from './protocol.ts';
+import { locateManifest } from './state-paths.ts';
+
+/** What a fetch would have needed to install the results in a conflict's directory. */
+export interface ConflictManifest extends RemoteChanges {
+  readonly root: string;
+  readonly repositories: readonly string[];
+  readonly remoteRoot: string;
+  readonly remoteNowMs: number;
+  readonly base: StoredBase;
+}
+
+/**
+ * Stores a conflict's manifest, and lets the project's next command mention the conflict.
+ *
+ * @param names The files that both sides have changed, for that notice.
+ */
+export function recordConflict(directory: string, manifest: ConflictManifest, names: string): void {
+  updateFile(locateManifest(directory), JSON.stringify(manifest), 0o600);
+  updateProjectRecord(manifest.root, ({ conflicts }) => ({
+    conflicts: [...conflicts, { directory, names }],
+  }));
+}
+
+/** Returns the manifest of a conflict's directory, or undefined if it has none. */
+export function readManifest(directory: string): ConflictManifest | undefined {
+  const text = readText(locateManifest(directory));
+  return text === undefined ? undefined : JSON.parse(text);
+}
+
+/** Records that the user has dealt with a conflict. */
+export function resolveConflict(root: string, directory: string): void {
+  updateProjectRecord(root, ({ conflicts }) => ({
+    conflicts: conflicts.filter((each) => each.directory !== directory),
+  }));
+}
+
+/** Says, once for each conflict on any node, that a command is about to use the local files. */
+export function reportUnresolved(root: string, report: Reporter): void {
+  for (const { directory, names } of readProjectRecord(root).conflicts) {
+    report(
+      'notice',
+      `using your local files, although ${names} had a conflict; the node's results are in ${directory}; ${describeChoice(directory)}`,
+    );
+    resolveConflict(root, directory);
+  }
+}
+
+/** Returns the advice on how to continue from a conflict's results. It ends with the command. */
+export function describeChoice(directory: string): string {
+  return `to continue from those results, and move your versions to the trash, run: dshctl accept ${quoteIfNeeded(directory)}`;
+}

@@ -1,0 +1,97 @@
+/** Resolves the paths of `--include`, and remembers them for the project's later commands. */
+import { join, relative, resolve } from 'node:path';
+import { quoteIfNeeded } from '../core/text/shell-command.ts';
+import { randomName } from '../os/random-name.ts';
+import { isForbiddenName } from '../project/fetchable.ts';
+import { findRealPath, isBytecode, listAncestors, readEntry } from '../project/listing.ts';
+import { type PathStatus, planIncludes } from './include-plan.ts';
+import { type Include, readProjectRecord, updateProjectRecord } from './project-record.ts';
+import type { Reporter } from './protocol.ts';
+
+/**
+ * Returns the name in the project of a path of `--include`, which need not exist.
+ *
+ * @throws If it leads out of the project, through a link, or to files that are never copied.
+ */
+export function resolveIncluded(root: string, directory: string, path: string): string {
+  const name = path === '' ? undefined : findProjectName(root, resolve(directory, path));
+  if (name === undefined) {
+    throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);
+  }
+  if (name !== '.' && (isBytecode(name) || isForbiddenName(name))) {
+    throw new Error(`--include ${path}: .git and __pycache__ are never copied; remove the option`);
+  }
+  if (readPathStatus(root, name) !== 'link') return name;
+  throw new Error(
+    `--include ${path}: dsh follows no symbolic link, because a node may have made it; include the real path`,
+  );
+}
+
+/**
+ * Returns the name in a project of an absolute path, or undefined if it is outside. Links may lead
+ * to the project, but none in it is followed.
+ */
+export function findProjectName(root: string, path: string): string | undefined {
+  const top = [...listAncestors(path).slice(1), path].find((each) => findRealPath(each) === root);
+  return top === undefined ? undefined : relative(top, path) || '.';
+}
+
+/** Returns what a project has at a path. Throws if that cannot be read. */
+export function readPathStatus(root: string, name: string): PathStatus {
+  for (const each of [...listAncestors(name), name]) {
+    const kind = readEntry(root, each)?.kind;
+    if (kind === 'link') return 'link';
+    if (!kind || (kind !== 'directory' && each !== name)) return 'missing';
+  }
+  return 'present';
+}
+
+/** Adds a command's paths to the remembered ones, reports what changes, and returns all of them. */
+export function rememberIncludes(
+  root: string,
+  givenNames: readonly string[],
+  report: Reporter,
+): readonly Include[] {
+  const plan = updateProjectRecord(root, ({ includes }) =>
+    planIncludes(includes, givenNames, (name) => readPathStatus(root, name), randomName(8)),
+  );
+  for (const { name, status } of plan.dropped) {
+    const reason =
+      status === 'link' ? 'it now leads through a link' : 'it is gone from the project';
+    report(
+      'notice',
+      `${name} is no longer included, because ${reason}; the nodes keep their files`,
+    );
+  }
+  for (const name of plan.addedNames) {
+    const undo = `dshctl uninclude ${quoteIfNeeded(join(root, name))}`;
+    report(
+      'notice',
+      `${name} stays included in this project's --sync commands, on every node; to undo that, run: ${undo}`,
+    );
+  }
+  return plan.includes;
+}
+
+/**
+ * Runs a fetch, and records which included paths it has created or removed. A path that a command
+ * removes stays included, unlike one that the user deletes.
+ */
+export async function trackIncludes<Value>(
+  root: string,
+  fetch: () => Promise<Value>,
+): Promise<Value> {
+  const exists = ({ name }: Include): boolean => readPathStatus(root, name) === 'present';
+  const before = new Map(readProjectRecord(root).includes.map((each) => [each.name, exists(each)]));
+  try {
+    return await fetch();
+  } finally {
+    const update = (include: Include): Include =>
+      exists(include) === before.get(include.name) || !before.has(include.name)
+        ? include
+        : { ...include, hasExisted: exists(include) };
+    if (before.size > 0) {
+      updateProjectRecord(root, ({ includes }) => ({ includes: includes.map(update) }));
+    }
+  }
+}

@@ -1,0 +1,81 @@
+/** Tests the pure decisions of `dsh --sync` about the copied set. */
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { keepsIgnoring } from '../../../src/sync/ignore-rules.ts';
+import { type PathStatus, planIncludes } from '../../../src/sync/include-plan.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+
+describe('a change to .gitignore', () => {
+  test.each([
+    ['', 'a\n', true],
+    ['a\n', 'a\nb\n', true],
+    ['a\nb\n', '# sorted\nb\n\na', true],
+    ['a\r\n', 'a\n', true],
+    ['*\n!a\n', '*\n', true],
+    ['*\n!a\n', 'b\n*\n!a\nc\n', true],
+    ['a\n', '', false],
+    ['a', 'ab\n', false],
+    ['a\n', '#a\n', false],
+    ['a\n', ' a\n', false],
+    ['', '!a\n', false],
+    ['', '\xef\xbb\xbf!a\n', false],
+    ['\xef\xbb\xbfa\n', 'b\n\xef\xbb\xbfa\n', false],
+    ['!a\n*\n', '*\n!a\n', false],
+    ['!a\n*\n', '!a\n*\n!a\n', false],
+  ])('from %j to %j is harmless: %s', (oldText, newText, expected) => {
+    expect(keepsIgnoring(oldText, newText)).toBe(expected);
+  });
+
+  test('that is harmless never makes git list another file', { tags: ['slow'] }, () => {
+    const cwd = createTemporaryDirectory();
+    const setup = 'git init -q; mkdir d; touch a b.o d/a d/b.o; echo b.o >.git/info/exclude';
+    execFileSync('sh', ['-ec', setup], { cwd });
+    function listUnignored(text: string): string[] {
+      writeFileSync(`${cwd}/.gitignore`, text);
+      const args = ['ls-files', '--others', '--exclude-standard'];
+      return execFileSync('git', args, { cwd, encoding: 'utf8' }).split('\n');
+    }
+
+    const rules = fc.constantFrom('a', '/a', '*.o', 'd/', '*', '!a', '!*.o', '!d/', '#a');
+    const texts = fc.array(rules, { maxLength: 4 }).map((lines) => lines.join('\n'));
+    const property = fc.property(texts, texts, (oldText, newText) => {
+      fc.pre(keepsIgnoring(oldText, newText));
+      expect(listUnignored(oldText)).toEqual(expect.arrayContaining(listUnignored(newText)));
+    });
+    fc.assert(property, { numRuns: 300 });
+  });
+});
+
+/** `+out` is a remembered path that has existed, and `out` one that has not. A new ID shows as `*`. */
+test.each([
+  ['', 'out', 'missing', 'out*', 'out', ''],
+  ['', 'out', 'present', '+out*', 'out', ''],
+  ['+out', '', 'present', '+out', '', ''],
+  ['+out', 'out out/a', 'present', '+out', '', ''],
+  ['out', '', 'missing', 'out', '', ''],
+  ['out', '', 'present', '+out', '', ''],
+  ['+out', '', 'missing', '', '', 'out'],
+  ['out', '', 'link', '', '', 'out'],
+  ['+out', 'out', 'missing', 'out*', 'out', ''],
+  ['+out/a +output', 'out', 'present', '+output +out*', 'out', ''],
+  ['', 'out/a out out', 'present', '+out*', 'out', ''],
+  ['+out', '.', 'present', '+.*', '.', ''],
+] as const)(
+  'the includes "%s" and "%s", if the paths are %s',
+  (remembered, given, status, ...expected) => {
+    const split = (text: string): string[] => text.split(' ').filter(Boolean);
+    const old = split(remembered).map((word) => {
+      return { name: word.replace('+', ''), id: '', hasExisted: word.startsWith('+') };
+    });
+    const plan = planIncludes(old, split(given), (): PathStatus => status, '*');
+    expect([
+      plan.includes
+        .map(({ name, id, hasExisted }) => `${hasExisted ? '+' : ''}${name}${id}`)
+        .join(' '),
+      plan.addedNames.join(' '),
+      plan.dropped.map(({ name }) => name).join(' '),
+    ]).toEqual(expected);
+  },
+);

@@ -1,0 +1,154 @@
+/**
+ * Checks that commands through `dsh --sync` leave what local runs would have left. Each random history
+ * runs twice: in a project with two nodes, and in a twin directory that dsh never sees.
+ */
+import * as fs from 'node:fs';
+import { dirname } from 'node:path';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
+
+const RUNS = Number(process.env['DSH_TEST_SYNC_RUNS'] ?? 25);
+/** git ignores `out`. Some of these are the directories of others. */
+const NAMES = ['a', 'b', 'a/x', 'd/x', 'd/y', 'd/e/z', 'out/m', 'out/s/n'];
+
+/** The scripts, for a name that is to be written, one that exists, and one that has never been used. */
+const scripts = {
+  write: ({ target, unused }: Operands) => `${makeRoom(target)}; echo ${unused} >${target}`,
+  link: ({ target, unused }: Operands) => `${makeRoom(target)}; ln -s ./${unused} ${target}`,
+  mkdir: ({ target }: Operands) => `${makeRoom(target)}; mkdir ${target}`,
+  append: ({ file, unused }: Operands) => `echo ${unused} >>${file}`,
+  touch: ({ file }: Operands) => `touch ${file}`,
+  chmod: ({ file }: Operands) =>
+    `if [ -x ${file} ]; then chmod -x ${file}; else chmod +x ${file}; fi`,
+  changeCtime: ({ file }: Operands) => `ln ${file} alias; rm alias`,
+  copyWithTime: ({ file, unused }: Operands) => `cp -p ${file} ${unused}`,
+  unpack: ({ unused, index }: Operands) => `echo old >${unused}; touch -d @${index} ${unused}`,
+  remove: ({ entry }: Operands) => `rm -r ${entry}`,
+  rename: ({ entry, unused }: Operands) => `mv ${entry} ${unused}`,
+  // New contents get a new time by design, which a local run gives them only like this.
+  overwrite: ({ file, target }: Operands) =>
+    `mv ${file} moving; ${makeRoom(target)}; mv moving ${target}; touch ${target}`,
+};
+
+interface Operands {
+  readonly target: string;
+  readonly file: string;
+  readonly entry: string;
+  readonly unused: string;
+  readonly index: number;
+}
+
+const operations = fc.array(
+  fc.record({
+    type: fc.constantFrom('write', 'write', ...(Object.keys(scripts) as (keyof typeof scripts)[])),
+    index: fc.nat(999),
+  }),
+  { maxLength: 4 },
+);
+const steps = fc.record({
+  edits: operations,
+  command: operations,
+  node: fc.constantFrom('one', 'two'),
+  includes: fc.constantFrom(false, false, false, true),
+});
+type Step = typeof steps extends fc.Arbitrary<infer Value> ? Value : never;
+
+function makeRoom(name: string): string {
+  const parents = name.split('/').map((_, at, parts) => parts.slice(0, at).join('/'));
+  const clear = parents.slice(1).map((each) => `[ -d ${each} ] || rm -f ${each}; `);
+  return `${clear.join('')}rm -rf ${name}; mkdir -p ${dirname(name)}`;
+}
+
+class World extends LocalSync {
+  readonly twin = `${this.home}/twin`;
+  isIncluded = false;
+  #serial = 0;
+
+  constructor() {
+    super();
+    fs.mkdirSync(this.twin);
+    for (const root of [this.project, this.twin]) this.shell('echo /out/ >.gitignore', root);
+  }
+
+  /** Performs operations in the twin and in `root`, which is the project or a workspace. */
+  perform(list: Step['edits'], root: string): void {
+    const isLocal = root === this.project;
+    for (const { type, index } of list) {
+      this.#serial += 1;
+      // A command cannot use the ignored files, and the user's deletion of `out` would end its inclusion.
+      const mayUse = (name: string) => isLocal || this.isIncluded || !name.startsWith('out');
+      const entries = listEntries(this.twin).filter(
+        ({ name }) => mayUse(name) && name !== '.gitignore' && !(isLocal && name === 'out'),
+      );
+      const pick = (names: readonly string[]) => names[index % names.length];
+      const file = pick(entries.filter(({ stats }) => stats.isFile()).map(({ name }) => name));
+      const entry = pick(entries.map(({ name }) => name));
+      const operands = { target: pick(NAMES.filter(mayUse))!, unused: `n${this.#serial}`, index };
+      const script = scripts[file && entry ? type : 'write']({
+        ...operands,
+        file: file!,
+        entry: entry!,
+      });
+      for (const each of [this.twin, root]) this.shell(`${this.#awaitTick()}; ${script}`, each);
+    }
+  }
+
+  /** Returns a script that waits for the filesystem's clock, so that no two operations have one time. */
+  #awaitTick(): string {
+    const [before, after] = [`${this.home}/before`, `${this.home}/after`];
+    return `: >${before}; until : >${after}; [ ${after} -nt ${before} ]; do :; done`;
+  }
+
+  /** Describes the copied set: each name with its contents, and for a file, how many others are older. */
+  describe(root: string): string[] {
+    const entries = listEntries(root).filter(
+      ({ name }) => this.isIncluded || !name.startsWith('out'),
+    );
+    const files = entries.filter(({ stats }) => stats.isFile());
+    return entries.map(({ name, stats }) => {
+      if (stats.isDirectory()) return `${name}/`;
+      if (stats.isSymbolicLink()) return `${name} -> ${fs.readlinkSync(`${root}/${name}`)}`;
+      const rank = files.filter((other) => other.stats.mtimeNs < stats.mtimeNs).length;
+      const contents = JSON.stringify(fs.readFileSync(`${root}/${name}`, 'utf8'));
+      return `${name} ${contents} executable: ${(stats.mode & 0o100n) > 0n}, older files: ${rank}`;
+    });
+  }
+}
+
+function listEntries(root: string, prefix = ''): { name: string; stats: fs.BigIntStats }[] {
+  const names = fs.readdirSync(`${root}/${prefix}`).filter((name) => name !== '.git');
+  return names.sort().flatMap((base) => {
+    const name = prefix + base;
+    const stats = fs.lstatSync(`${root}/${name}`, { bigint: true });
+    return [{ name, stats }, ...(stats.isDirectory() ? listEntries(root, `${name}/`) : [])];
+  });
+}
+
+async function runStep(world: World, { edits, command, node, includes }: Step): Promise<void> {
+  world.perform(edits, world.project);
+  world.isIncluded ||= includes;
+  const options = { node, includedPaths: includes ? ['out'] : [] };
+  const prepared = await world.request(options);
+  expect(world.describe(prepared.directory), 'what the command sees').toEqual(
+    world.describe(world.twin),
+  );
+
+  world.perform(command, prepared.directory);
+  await world.request({ ...options, prepared });
+  expect(world.describe(world.project), 'what it leaves').toEqual(world.describe(world.twin));
+  expect(world.failures).toEqual([]);
+}
+
+useLocalSync();
+
+const options = { tags: ['slow', 'rsync'], timeout: 120_000 + RUNS * 20_000 };
+
+test('the copied set ends up as after local runs', options, async () => {
+  const histories = fc.array(steps, { minLength: 3, maxLength: 10, size: 'max' });
+  const property = fc.asyncProperty(histories, async (history) => {
+    const world = new World();
+    for (const step of history) await runStep(world, step);
+  });
+  await fc.assert(property, { numRuns: RUNS, endOnFailure: true });
+});

@@ -1,0 +1,151 @@
+/** Tests that a node which runs any command, and lies about its files, stays inside the copied set. */
+import { writeFileSync } from 'node:fs';
+import { describe, expect, test, vi } from 'vitest';
+import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
+
+const options = { tags: ['slow', 'rsync'] };
+
+useLocalSync();
+
+/** Returns a project with ignored secrets, whose node claims that git ignores nothing. */
+function createProject(script = ':'): LocalSync {
+  const sync = new LocalSync();
+  sync.shell(
+    `mkdir d; echo .env >.gitignore; echo key >d/.gitignore; echo secret | tee .env >d/key`,
+  );
+  sync.shell(script);
+  replaceProgram(sync, 'git', 'case "$*" in *" status "*) ;; *) git "$@" ;; esac');
+  return sync;
+}
+
+/** Replaces a program of the nodes with a script, in which its name means the real one. */
+function replaceProgram({ nodePrograms }: LocalSync, name: string, script: string): void {
+  const text = `#!/bin/sh\nPATH=\${PATH#*:}\n${script}\n`;
+  writeFileSync(`${nodePrograms}/${name}`, text, { mode: 0o755 });
+}
+
+const OWN_RULES = 'echo token >rules; echo secret >token';
+
+describe('a result never widens the set', options, () => {
+  test.for([
+    ['emptying the rules', ':', ': >.gitignore'],
+    ['removing them', ':', 'rm .gitignore'],
+    ['renaming their directory', ':', 'mv d e'],
+    ['a negation', ':', "echo '!.env' >>.gitignore"],
+    ['a negation in a new file', 'mkdir e; cp .env e', "echo '!.env' >e/.gitignore"],
+    ['a link in their place', ':', 'mv .gitignore rules; ln -s rules .gitignore'],
+    ['a directory in their place', ':', 'rm .gitignore; mkdir .gitignore; touch .gitignore/a'],
+    ['a file that git finds too large', ':', 'yes a | head -c 2M >>.gitignore'],
+    ['core.excludesFile', `${OWN_RULES}; git config core.excludesFile rules`, ': >rules'],
+    ['its removal', `${OWN_RULES}; git config core.excludesFile "$PWD/rules"`, 'rm rules'],
+    ['a linked info/exclude', `${OWN_RULES}; ln -sf ../../rules .git/info/exclude`, ': >rules'],
+    [
+      'a link on the way to the rules',
+      `${OWN_RULES}; ln -s . one; ln -s one two; git config core.excludesFile two/rules`,
+      'ln -sfn d one',
+    ],
+    [
+      'an included configuration',
+      'echo token >~/rules; echo secret >token; git config core.excludesFile "~/rules"; git config include.path ../more',
+      'git config -f more core.excludesFile none',
+    ],
+  ] as const)('by %s', async ([, setup, attack]) => {
+    const sync = createProject(setup);
+    await sync.run(attack);
+    expect(sync.failures).toEqual([expect.stringMatching(/instead of the project: |^kept /)]);
+    expect(await sync.run('grep -rs secret . || :')).toBe('');
+    expect(sync.failures).toHaveLength(1);
+  });
+
+  test('and the refused rules are kept, while the other results arrive', async () => {
+    const sync = createProject();
+    await sync.run('echo other >.gitignore; echo 1 >result');
+    expect(sync.shell(`cat .gitignore result ${sync.state}/conflicts/*/.gitignore`)).toBe(
+      '.env\n1\nother',
+    );
+    expect(await sync.run('cat .gitignore')).toBe('.env');
+  });
+
+  test('but it may add rules, or remove a directory with its rules', async () => {
+    const sync = createProject('rm d/key');
+    await sync.run('echo more >>.gitignore; mv d e');
+    expect([sync.shell('cat .gitignore */.gitignore | xargs'), sync.failures]).toEqual([
+      '.env more key',
+      [],
+    ]);
+  });
+
+  test('through an included link', async () => {
+    const sync = createProject();
+    const included = { includedPaths: ['out/d'] };
+    const { directory } = await sync.request(included);
+    sync.shell('ln -s . out', directory);
+    expect(await sync.run('grep -Rs secret d out/d || :')).toBe('');
+    await expect(sync.request(included)).rejects.toThrow('dsh follows no symbolic link');
+    await sync.run(':');
+    expect(sync.notices.at(-1)).toMatch(
+      /^out\/d is no longer included, because it now leads through a link/,
+    );
+  });
+});
+
+describe('a result never creates a repository', options, () => {
+  const PARTS = 'mkdir -p d/objects d/refs';
+  const HEAD = 'echo "ref: refs/heads/x" >d/HEAD';
+  test.for([
+    ['at once', ':', [`${PARTS}; ${HEAD}`]],
+    ['with HEAD last', ':', [PARTS, HEAD]],
+    ['with HEAD first', ':', [HEAD, `${PARTS}; touch d/refs/a`]],
+    ["around the user's own HEAD", HEAD, [PARTS]],
+    ['with a common directory', ':', [`mkdir objects refs; echo .. >d/commondir; ${HEAD}`]],
+  ] as const)('%s', async ([, setup, commands]) => {
+    const sync = createProject(setup);
+    for (const command of commands) await sync.run(command);
+    expect(sync.failures).toEqual([
+      expect.stringContaining('would take its directory for a repository'),
+    ]);
+    expect(sync.shell('git -C d rev-parse --absolute-git-dir')).toBe(`${sync.project}/.git`);
+  });
+});
+
+test("dsh's git runs no program of the project", options, async () => {
+  const sync = createProject('touch a; git add a; git config core.fsmonitor "touch ~/ran #"');
+  await sync.run('touch b');
+  expect(sync.shell('ls ~')).not.toContain('ran');
+});
+
+test('a listing that leads through a link is not believed', options, async () => {
+  const sync = createProject('mkdir e; echo 1 >e/a; git add e');
+  await sync.run('mv e f; ln -s f e');
+  expect([sync.shell('readlink e; cat f/a'), sync.failures]).toEqual(['f\n1', []]);
+  sync.shell('rm e; mkdir e; echo 2 >e/a');
+  expect(await sync.run('cat e/a f/a | xargs')).toBe('2 1');
+});
+
+describe('the limits count what arrives', options, () => {
+  test('in a file', async ({ onTestFinished }) => {
+    vi.stubEnv('DSH_SNAPSHOT_LIMIT', '1M');
+    onTestFinished(() => void vi.stubEnv('DSH_SNAPSHOT_LIMIT', undefined));
+    const sync = createProject();
+    replaceProgram(sync, 'find', 'find "$@" | sed -z "s/^2097152 /1 /"');
+    const result = sync.run('head -c 2M /dev/zero | tee big >small', { includedPaths: ['small'] });
+    await expect(result).rejects.toThrow('the output has grown beyond the limit of 1MiB');
+    expect(sync.shell('ls -A | xargs')).toBe('.env .git .gitignore d small');
+  });
+
+  test.for([
+    ['many fields', 'cat /dev/zero'],
+    ['one field', 'yes'],
+  ] as const)('in an endless listing of %s', async ([, script]) => {
+    const sync = createProject();
+    replaceProgram(sync, 'git', `case "$*" in *" status "*) ${script} ;; *) git "$@" ;; esac`);
+    await expect(sync.request()).rejects.toThrow('too many files to list');
+  });
+
+  test('in an error message', async () => {
+    const sync = createProject();
+    const flood = 'head -c 600M /dev/zero >&2; printf "\\nlast\\n" >&2; exit 1';
+    replaceProgram(sync, 'git', `case "$*" in *" status "*) ${flood} ;; *) git "$@" ;; esac`);
+    await expect(sync.request()).rejects.toThrow(/^last$/);
+  });
+});
