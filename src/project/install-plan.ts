@@ -164,8 +164,11 @@ function planConflict(
 ): InstallStep {
   const change = remote.entries.get(name);
   if (change && !remote.digests.has(name)) return { entry: change, action: 'compare' };
-  const reason = obstacle ? describeBlockingEntry(obstacle) : EDIT_CONFLICT;
-  const entry = change ?? local.entries.get(name)!;
+  const present = local.entries.get(name);
+  const entry = change ?? present!;
+  const isOtherType = present && (present.kind === 'directory') !== (entry.kind === 'directory');
+  const blocking = obstacle ?? (isOtherType ? present : undefined);
+  const reason = blocking ? describeBlockingEntry(blocking) : EDIT_CONFLICT;
   return { entry, action: 'conflict', reason: readErrors.get(name) ?? reason };
 }
 

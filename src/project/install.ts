@@ -30,8 +30,10 @@ export interface InstallResult {
 /** What all steps of one installation need. */
 export interface Installation extends Pick<Listings, 'base' | 'local'> {
   readonly staging: Staging;
-  /** The directory that gets the removed files. */
+  /** The directory that gets the removed files, which need not exist. */
   readonly trash: string;
+  /** Whether it gets removed links too. They hold no data, unless the user has made them. */
+  readonly trashesLinks?: boolean | undefined;
 }
 
 /** A step has failed because of the target, so another target may work. */
@@ -73,12 +75,14 @@ function performStep(installation: Installation, step: InstallStep): BaseUpdate 
   return { type: 'agree', name, state: { digest: step.digest, localVersion, remoteVersion } };
 }
 
-function remove({ staging: { target }, trash, local }: Installation, entry: Entry): void {
-  const path = `${target}/${entry.name}`;
-  checkAsListed(target, local, entry.name);
-  if (entry.kind !== 'directory') moveToTrash(target, entry.name, trash);
-  else if (isBytecode(entry.name)) rmSync(path, { recursive: true });
-  else rmdirSync(path);
+function remove(installation: Installation, { name, kind }: Entry): void {
+  const { staging, trash, trashesLinks, local } = installation;
+  const path = `${staging.target}/${name}`;
+  checkAsListed(staging.target, local, name);
+  if (kind === 'directory' && isBytecode(name)) rmSync(path, { recursive: true });
+  else if (kind === 'directory') rmdirSync(path);
+  else if (kind === 'link' && !trashesLinks) rmSync(path);
+  else moveToTrash(staging.target, name, trash);
 }
 
 /** Installs a result. Returns its local version, unless it has already been changed again. */

@@ -197,6 +197,12 @@ export function groupByParent<Each extends Pick<Entry, 'name'>>(
   return groups;
 }
 
+/** Returns those of the names that are in the same directory as one of the `others`. */
+export function selectNeighbors(names: readonly string[], others: readonly string[]): string[] {
+  const directories = new Set(others.map(dirname));
+  return names.filter((name) => directories.has(dirname(name)));
+}
+
 /** Returns the total size in bytes. */
 export function sumSizes(entries: readonly Entry[]): number {
   return entries.reduce((sum, { size }) => sum + size, 0);

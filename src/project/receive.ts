@@ -9,7 +9,7 @@ import { syncFilesystem, withLock } from '../os/blocking-calls.ts';
 import { type Base, type BaseUpdate, type RemoteChanges, updateBase } from './base.ts';
 import { type FileUpdate, selectDeferred } from './deferral.ts';
 import { isPrefix } from './file-prefix.ts';
-import { type InstallResult, performSteps } from './install.ts';
+import { type Installation, type InstallResult, performSteps } from './install.ts';
 import {
   type InstallPlan,
   type InstallStep,
@@ -37,11 +37,9 @@ export interface Source extends RemoteChanges {
 }
 
 /** The local state that belongs to one source and one target. The caller must have locked it. */
-export interface ReceiverState {
+export interface ReceiverState extends Pick<Installation, 'trash' | 'trashesLinks'> {
   /** Has no pending downloads (`settleDownloads`). */
   readonly base: Base;
-  /** The directory for removed files, which need not exist. */
-  readonly trash: string;
   /** If other sources have the same target, an existing path whose lock lets one at a time change it. */
   readonly lockPath?: string;
   /** Replaces the stored base durably. */
@@ -200,11 +198,12 @@ function commit(
   const conflicts = plan.steps.filter(isConflict);
   if (conflicts.length > 0) return { steps: conflicts };
   const steps = target.adjustSteps?.(plan.steps, listings, staging) ?? plan.steps;
+  if (steps.some(isConflict)) return { steps };
 
   // A file that is installed but not recorded would later look like the user's own.
   const base = updateBase(state.base, plan.updates);
   state.save(updateBase(base, steps.flatMap(beginDownload)));
-  const outcome = performSteps({ staging, trash: state.trash, base, local: listing.local }, steps);
+  const outcome = performSteps({ ...state, staging, base, local: listing.local }, steps);
   state.save(updateBase(base, outcome.updates));
   return outcome;
 }

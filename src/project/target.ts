@@ -16,7 +16,7 @@ export interface Target {
   readonly policy: AccessCheck;
   /** Returns the reason for each planned step that must be refused, beyond what `policy` forbids. */
   findRefusals?(steps: readonly InstallStep[], staging: Staging): ReadonlyMap<string, string>;
-  /** Returns the planned steps with their times, or with the files that they must keep. */
+  /** Returns the planned steps with their times and the files that they must keep, or only conflicts. */
   adjustSteps?(
     steps: readonly InstallStep[],
     listings: Listings,

@@ -52,7 +52,7 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
   const project = { root, repositories, policy, remoteNowMs, outputFiles: [], report };
   const source = createSource(directory, manifest, results);
   const steps = await trackIncludes(root, () =>
-    installResults(source, { ...project, keeps: 'all' }, { base, save() {} }),
+    installResults(source, { ...project, keeps: 'all', lostNames: [] }, { base, save() {} }),
   );
   for (const [reason, names] of groupByReason(steps, 'conflict')) {
     throw new Error(

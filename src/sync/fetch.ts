@@ -1,27 +1,34 @@
 /** Brings a workspace's changes into the project, with the code that `dshctl fetch` uses too. */
-import { dirname } from 'node:path';
 import { formatNames } from '../core/text/name-list.ts';
-import { DIRECTORY_DIGEST } from '../project/listing.ts';
 import { type Base, forgetNames, type RemoteChanges } from '../project/base.ts';
 import { type InstallStep, selectNames } from '../project/install-plan.ts';
+import { selectNeighbors } from '../project/listing.ts';
 import { describeDeferred } from '../project/receive.ts';
 import { checkSizeLimit, SizeLimitError } from '../project/size-limit.ts';
-import { findChanges, reportIgnoredPaths } from './changes.ts';
+import { findChanges, getKind, reportIgnoredPaths } from './changes.ts';
 import type { Comparison } from './comparison.ts';
 import { isIncluded } from './include-plan.ts';
 import { trackIncludes } from './includes.ts';
 import { installResults } from './install.ts';
 import { applyUpdates, saveRecord } from './record.ts';
-import { createSource } from './source.ts';
 import { recordSkips, setAsideConflict, setAsideRefused } from './set-aside.ts';
+import { createSource } from './source.ts';
 
 /** `conflict` means that the project is unchanged, and that the results are in another directory. */
 export type FetchOutcome = 'unchanged' | 'changed' | 'conflict';
 
+/** What one fetch is to do. `removals` are those of a command. */
+interface Fetch extends RemoteChanges {
+  /** The files that have disappeared from the node while no command ran. */
+  readonly lostNames: readonly string[];
+  /** If false, a conflict is an error, and is left for a running command to report. */
+  readonly mayReportConflict: boolean;
+}
+
 /**
  * Fetches the changes, and updates the record, which the caller must save.
  *
- * @param phase Before a command, a conflict is left for a running one to report, if there is one.
+ * @param phase Whether this precedes or follows the caller's command.
  * @throws If some changes have not arrived. The next call completes the work.
  */
 export async function fetchChanges(
@@ -35,8 +42,15 @@ export async function fetchChanges(
 
   const hasCommandRun =
     phase === 'after' || isShared || record.pendingCommandCount > 0 || record.hasDeferredChanges;
-  const results = { changes, removals: hasCommandRun ? removals : [] };
-  const steps = await receiveWithinLimit(comparison, results, phase === 'after' || !isShared);
+  const lostNames = hasCommandRun
+    ? []
+    : removals.filter((name) => getKind(record.base.common.get(name)!) === 'file');
+  const steps = await receiveWithinLimit(comparison, {
+    changes,
+    removals: hasCommandRun ? removals : [],
+    lostNames,
+    mayReportConflict: phase === 'after' || !isShared,
+  });
   const deferredNames = selectNames(steps, 'defer');
   record.hasDeferredChanges = deferredNames.length > 0;
   if (!hasCommandRun) undoRemovals(comparison, removals, deferredNames);
@@ -48,46 +62,43 @@ export async function fetchChanges(
 /** Calls `receive`. If the results exceed the size limit, it still receives the included ones, and then throws. */
 async function receiveWithinLimit(
   comparison: Comparison,
-  results: RemoteChanges,
-  mayReportConflict: boolean,
+  fetch: Fetch,
 ): Promise<readonly InstallStep[]> {
   const { root, includedNames } = comparison.local;
   const isExempt = (name: string): boolean => isIncluded(includedNames, name);
   try {
-    checkSizeLimit('the output', {
-      root,
-      entries: results.changes.filter(({ name }) => !isExempt(name)),
-    });
-    return await receive(comparison, results, mayReportConflict);
+    const entries = fetch.changes.filter(({ name }) => !isExempt(name));
+    checkSizeLimit('the output', { root, entries });
+    return await receive(comparison, fetch);
   } catch (error) {
     if (!(error instanceof SizeLimitError)) throw error;
-    const changes = results.changes.filter(({ name }) => isExempt(name));
-    await receive(
-      comparison,
-      { changes, removals: results.removals.filter(isExempt) },
-      mayReportConflict,
-    );
+    const changes = fetch.changes.filter(({ name }) => isExempt(name));
+    await receive(comparison, { ...fetch, changes, removals: fetch.removals.filter(isExempt) });
     saveRecord(comparison.record);
     throw error;
   }
 }
 
 /** Installs the results, or sets them aside. Returns the steps. */
-async function receive(
-  comparison: Comparison,
-  results: RemoteChanges,
-  mayReportConflict: boolean,
-): Promise<readonly InstallStep[]> {
+async function receive(comparison: Comparison, fetch: Fetch): Promise<readonly InstallStep[]> {
   const { workspace, report } = comparison;
-  if (results.changes.length + results.removals.length === 0) return [];
-  const steps = await install(comparison, results);
-  const conflicts = formatNames(selectNames(steps, 'conflict'));
+  const { changes, removals, lostNames, mayReportConflict } = fetch;
+  if (changes.length + removals.length === 0) return [];
+  const steps = await install(comparison, fetch);
+  const conflictNames = selectNames(steps, 'conflict');
+  const conflicts = formatNames(conflictNames);
   if (conflicts && !mayReportConflict) {
     throw new Error(
       `try again when the running commands have finished, because they have changed the same files as you: ${conflicts}`,
     );
   }
-  if (conflicts) await setAsideConflict(comparison, results, conflicts);
+  if (conflicts) {
+    const results = {
+      changes,
+      removals: [...removals, ...selectNeighbors(lostNames, conflictNames)],
+    };
+    await setAsideConflict(comparison, results, conflicts);
+  }
   await setAsideRefused(comparison, steps);
   recordSkips(comparison, steps);
   const deferred = describeDeferred(steps, workspace.peer.host.name);
@@ -95,13 +106,25 @@ async function receive(
   return steps;
 }
 
-function install(comparison: Comparison, results: RemoteChanges): Promise<readonly InstallStep[]> {
+function install(
+  comparison: Comparison,
+  { changes, removals, lostNames }: Fetch,
+): Promise<readonly InstallStep[]> {
   const { workspace, record, local, isShared, policy, outputFiles, report } = comparison;
   const { root, repositories } = local;
   // A running command may be saving a file through a writer that the node's /proc does not show.
   const keeps = isShared ? 'larger' : 'none';
   const remoteNowMs = workspace.openedSeconds * 1000;
-  const project = { root, repositories, policy, keeps, remoteNowMs, outputFiles, report } as const;
+  const project = {
+    root,
+    repositories,
+    policy,
+    keeps,
+    lostNames,
+    remoteNowMs,
+    outputFiles,
+    report,
+  } as const;
 
   function save(base: Base): void {
     record.base = base;
@@ -109,7 +132,10 @@ function install(comparison: Comparison, results: RemoteChanges): Promise<readon
   }
 
   return trackIncludes(root, () =>
-    installResults(createSource(comparison, results), project, { base: record.base, save }),
+    installResults(createSource(comparison, { changes, removals }), project, {
+      base: record.base,
+      save,
+    }),
   );
 }
 
@@ -122,9 +148,9 @@ function undoRemovals(
   removals: readonly string[],
   deferredNames: readonly string[],
 ): void {
-  const busyDirectories = new Set(deferredNames.map(dirname));
-  const names = removals.filter((name) => !busyDirectories.has(dirname(name)));
-  const files = names.filter((name) => record.base.common.get(name)?.digest !== DIRECTORY_DIGEST);
+  const waiting = new Set(selectNeighbors(removals, deferredNames));
+  const names = removals.filter((name) => !waiting.has(name));
+  const files = names.filter((name) => getKind(record.base.common.get(name)!) === 'file');
   applyUpdates(record, forgetNames(names));
   if (files.length === 0) return;
   const node = workspace.peer.host.name;

@@ -10,7 +10,7 @@ import {
   keepLargerFiles,
   type Listings,
 } from '../project/install-plan.ts';
-import { listTree, sumSizes } from '../project/listing.ts';
+import { listTree, selectNeighbors, sumSizes } from '../project/listing.ts';
 import {
   describeShrunk,
   type ReceiverState,
@@ -30,6 +30,8 @@ export interface Destination extends DownloadContext {
   readonly repositories: readonly string[];
   /** Which replaced files go to the trash. `larger` means those that a smaller one replaces. */
   readonly keeps: 'none' | 'larger' | 'all';
+  /** The local files that stay, although the node has lost them. */
+  readonly lostNames: readonly string[];
 }
 
 /**
@@ -47,12 +49,20 @@ export async function installResults(
     path: root,
     policy,
     findRefusals: (steps, staging) => findWideningSteps(steps, state.base, staging, repositories),
-    adjustSteps: (steps, listings, staging) =>
-      assignTimes(keepReplaced(project, steps, listings), staging, listings, project),
+    adjustSteps(steps, listings, staging) {
+      const conflicts = findStaleNeighbors(project, steps);
+      if (conflicts.length > 0) return conflicts;
+      return assignTimes(keepReplaced(project, steps, listings), staging, listings, project);
+    },
   };
   const [trash, lockPath] = [locateTrash(root), locateWorkspaceRecords()];
   mkdirSync(lockPath, { recursive: true, mode: 0o700 });
-  const { steps, error } = await receiveResults(source, target, { ...state, trash, lockPath });
+  const { steps, error } = await receiveResults(source, target, {
+    ...state,
+    trash,
+    trashesLinks: true,
+    lockPath,
+  });
 
   reportTrash(project, steps, trash);
   if (error instanceof InstallError) {
@@ -66,6 +76,30 @@ export async function installResults(
     );
   }
   return steps;
+}
+
+/**
+ * Returns a conflict for each file that would be replaced beside a lost one. That may be the journal
+ * of a database which was opened outside of dsh, and would corrupt the new version.
+ */
+function findStaleNeighbors(
+  { lostNames }: Destination,
+  steps: readonly InstallStep[],
+): InstallStep[] {
+  const replaced = steps.filter((step) => step.action === 'install' && !step.isNew);
+  const names = new Set(
+    selectNeighbors(
+      replaced.map(({ entry }) => entry.name),
+      lostNames,
+    ),
+  );
+  return replaced
+    .filter(({ entry }) => names.has(entry.name))
+    .map(({ entry }) => ({
+      entry,
+      action: 'conflict',
+      reason: 'a file beside it has been removed',
+    }));
 }
 
 function keepReplaced(

@@ -178,5 +178,5 @@ export function parseMtimeMs(side: 'local' | 'remote', version: string): number 
 /** Returns the failure to report if a plan cannot keep the order of some files. */
 export function describeUnordered({ unorderedNames }: TimePlan): string | undefined {
   if (unorderedNames.length === 0) return undefined;
-  return `cannot keep the order of modification times for ${formatNames(unorderedNames)}; touch those files if a build depends on them`;
+  return `cannot keep the order of modification times for ${formatNames(unorderedNames)}; touch those files`;
 }

@@ -41,7 +41,7 @@ export async function sendChanges(comparison: Upload): Promise<boolean> {
   const includedNames = [...record.includes, ...comparison.includes].map(({ name }) => name);
   const sides = { base: record.base, local, absentNames, includedNames, remote, isShared };
   const plan = planUpload(sides, clocks);
-  checkBlocked(comparison, plan);
+  checkPlan(comparison, plan);
   reportDifferences(comparison, plan);
   applyUpdates(record, plan.updates);
 
@@ -95,8 +95,11 @@ function listAbsent(
   return gone.map(({ name }) => name).filter((name) => !excluded.has(name) || forced.has(name));
 }
 
-/** Throws if the command would miss an edit. */
-function checkBlocked({ workspace, remote }: Upload, { blocked }: UploadPlan): void {
+/** Throws if the command would miss an edit, or see the files in another order. */
+function checkPlan({ workspace, remote }: Upload, plan: UploadPlan): void {
+  const unordered = describeUnordered(plan);
+  if (unordered) throw new Error(unordered);
+  const { blocked } = plan;
   if (blocked.length === 0) return;
   const { name, obstacle } = blocked[0]!;
   const reason = remote.openNames.has(obstacle)
@@ -106,8 +109,6 @@ function checkBlocked({ workspace, remote }: Upload, { blocked }: UploadPlan): v
 }
 
 function reportDifferences({ report }: Upload, plan: UploadPlan): void {
-  const unordered = describeUnordered(plan);
-  if (unordered) report('failure', unordered);
   const unsent = formatNames(plan.divergedNames);
   if (unsent) {
     report('notice', `the command sees what other commands have left in place of your ${unsent}`);

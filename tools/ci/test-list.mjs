@@ -129,7 +129,11 @@ export const guides = {
   },
   filesystem: {
     'e2e/filesystem/root-filesystem': ['a command run by anna'],
-    [SCENARIOS]: ['beyond the watch budget', 'has lost its watch is never stale'],
+    [SCENARIOS]: [
+      'beyond the watch budget',
+      'has lost its watch is never stale',
+      'evicts the least recently used',
+    ],
   },
   handover: {
     'e2e/docs/handover': ['a sweep runs the submitted code', 'an evaluation sees the model'],
@@ -154,6 +158,7 @@ export const guides = {
       'works while the job runs',
       'never changes the project, whatever each side does',
       'writes nothing through links',
+      'creates no bare repository',
       'directory that has got its name',
       'keeps no outdated result',
       'takes a stale SQLite journal out of the results',
@@ -165,7 +170,7 @@ export const guides = {
       'as does --no-mount',
       'in the command and the variables',
     ],
-    'unit/project/receive': ['several fetches equal one at the end'],
+    'unit/project/receive': ALL,
   },
   install: {
     'e2e/docs/readme': ['first runs commands without a cluster'],

@@ -149,7 +149,9 @@ With NODE, dsh copies the project and the active conda environment or virtualenv
     )
     .option(
       '--include <PATH>',
-      'with NODE or --sync, copy PATH although git ignores it; may be repeated',
+      `with NODE or --sync, copy PATH although git ignores it; may be repeated
+
+With \`--sync\`, PATH stays included in the project's later commands, on every node, until you delete it or run \`dshctl uninclude\`. It must not lead through a symbolic link.`,
     )
     .option('--name <NAME>', 'show NAME instead of the command in job lists')
     .option(
@@ -188,7 +190,7 @@ function addFileOptions(dsh: Command): void {
       '--sync',
       `copy the project to a remote node, run there, and bring the changes back
 
-Use this option for a node that cannot mount your files, such as a rented container. It needs only git, rsync and the usual GNU tools. What git does not ignore is copied both ways, to a workspace that lasts until \`dshctl clean\` names it. Programs, absolute paths and \`localhost\` are the node's. The environment is that of \`--no-mount\`, without the variables that describe your software, such as \`VIRTUAL_ENV\`.`,
+Use this option for a node that cannot mount your files, such as a rented container. It needs only git, rsync and the usual GNU tools. What git does not ignore is copied both ways, to a workspace that lasts until \`dshctl clean\` names it. Commands that run one after another leave those files as local runs would have, and a file that one removes moves to a trash. Paths into the project are rewritten in arguments and variables. Programs, other absolute paths and \`localhost\` are the node's. The environment is that of \`--no-mount\`, without the variables that describe your software, such as \`VIRTUAL_ENV\`.`,
     )
     .option(
       '--allow <PATH>',

@@ -159,7 +159,7 @@ function reportRemovals(
   steps: readonly InstallStep[],
   keptNames: readonly string[],
 ): void {
-  const files = selectEntries(steps, 'remove').filter(({ kind }) => kind !== 'directory');
+  const files = selectEntries(steps, 'remove').filter(({ kind }) => kind === 'file');
   const [moved, kept] = [formatNames(files.map(({ name }) => name)), formatNames(keptNames)];
   if (moved) printDiagnostic(`moved ${moved}, which ${id} has removed, to ${locateTrash(id)}`);
   if (kept) printDiagnostic(`kept ${kept}, which ${id} has removed, because of local changes`);

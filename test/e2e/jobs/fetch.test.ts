@@ -222,6 +222,15 @@ db.close()`;
     expect(listSkipped(stderr)?.join(' ')).toBe('.GIT etc out/.git pipe repository up');
   });
 
+  test('creates no bare repository, and keeps the snapshot that has one', async () => {
+    const { stdout, stderr } = await run(`${PROJECT} finish 'git init -q --bare r'
+      dshctl fetch $job >&2; echo $?; git -C $R/r rev-parse --is-bare-repository; dshctl clean $job; echo $?`);
+    expect(stdout, stderr).toMatch(/^1\n(?:false\n)?1\n$/);
+    expect(stderr).toMatch(
+      /skipped r\/HEAD: git would take its directory for a repository; copy it/,
+    );
+  });
+
   test('obeys the export policy', async () => {
     const { stdout, stderr } = await run(
       `${PROJECT} finish 'touch krb5cc_1 ok'; dshctl fetch $job >&2; ls $R`,

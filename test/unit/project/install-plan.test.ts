@@ -137,8 +137,8 @@ test.each([
   ['file', 'a/b/c', 'a/', { action: 'install' }],
   ['file', 'a/b/c', 'a>x', stepOf('conflict', 'the local link a ')],
   ['link', 'a/b', 'a=1', stepOf('conflict', 'the local file a ')],
-  ['file', 'a', 'a/', { action: 'conflict' }],
-  ['directory', 'a', 'a>x', { action: 'conflict' }],
+  ['file', 'a', 'a/', stepOf('conflict', 'the local directory a ')],
+  ['directory', 'a', 'a>x', stepOf('conflict', 'the local link a ')],
   ['directory', 'ab', 'a=1', { action: 'install' }],
 ] as const)('the %s %s beside the local %s', (kind, name, local, expected) => {
   expect(plan(createEntry(name, kind), { local: toLocal(local) })).toMatchObject(expected);

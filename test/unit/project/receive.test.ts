@@ -5,48 +5,24 @@
 import * as fs from 'node:fs';
 import fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
-import { listTouched, loadBase, selectResults } from '../../../src/handover/caller/results.ts';
-import { listChanging, markOpenFiles } from '../../../src/handover/node/changing-files.ts';
 import { openDatabase } from '../../../src/job-service/sqlite.ts';
-import {
-  type Base,
-  findRemoteChanges,
-  serializeBase,
-  type StoredBase,
-} from '../../../src/project/base.ts';
-import { keepLargerFiles } from '../../../src/project/install-plan.ts';
-import { type Entry, listTree, readDigest, readDigests } from '../../../src/project/listing.ts';
-import { receiveResults } from '../../../src/project/receive.ts';
-import { receiveFiles } from '../../../src/project/rsync.ts';
+import { readDigests } from '../../../src/project/listing.ts';
 import { preloadAddon } from '../../fixtures/addon.ts';
+import { type Fetch, World } from '../../fixtures/fetch-world.ts';
 import {
-  applyEdit,
   type Edit,
   edits,
-  type Files,
   names,
   readFiles,
   simpleEdits,
   subtract,
 } from '../../fixtures/random-edits.ts';
-import { crash, useSimulatedKills } from '../../fixtures/simulated-kill.ts';
-import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+import { useSimulatedKills } from '../../fixtures/simulated-kill.ts';
 
 useSimulatedKills();
+beforeAll(() => void preloadAddon());
 
 const RUNS = Number(process.env['DSH_TEST_FETCH_RUNS'] ?? 100);
-/** If `LIMIT` is set, only that many files arrive, and the transfer fails. */
-const RSYNC = `#!/bin/sh
-PATH=\${PATH#*:}
-[ "$LIMIT" ] || exec rsync "$@"
-head -z -n $LIMIT | rsync "$@"; exit 12`;
-const programs = createTemporaryDirectory();
-
-interface Fetch {
-  readonly type: 'fetch';
-  readonly changesLeft?: number;
-  readonly filesMax?: number;
-}
 type Event = Fetch | (Edit & { readonly side: 'job' | 'local' });
 const fetches: fc.Arbitrary<Fetch> = fc.oneof(
   fc.constant({ type: 'fetch' as const }),
@@ -58,77 +34,6 @@ const localEdits = simpleEdits('write', 'remove').map((edit) => ({
   ...edit,
   side: 'local' as const,
 }));
-
-/** A job's snapshot, and the directory of its results with the fetch's state. */
-class World {
-  readonly root = fs.realpathSync(createTemporaryDirectory());
-  readonly job = `${this.root}/job`;
-  readonly results = `${this.root}/results`;
-  readonly trash = `${this.root}/trash`;
-  readonly submittedFiles: Files;
-  readonly #submitted;
-  readonly #bases = new Map<string, StoredBase>();
-  #edits = 0;
-
-  constructor(submitted: readonly string[]) {
-    for (const path of [this.job, this.results, this.trash]) fs.mkdirSync(path);
-    for (const name of submitted) this.edit(this.job, { type: 'write', name });
-    this.submittedFiles = readFiles(this.job);
-    this.#submitted = listTree(this.job, '.').map((entry) => ({
-      ...entry,
-      digest: readDigest(this.job, entry),
-    }));
-  }
-
-  /** Returns the files that the job has created or changed. */
-  readExpected(): Files {
-    return subtract(readFiles(this.job), this.submittedFiles);
-  }
-
-  edit(root: string, edit: Edit): void {
-    this.#edits += 1;
-    applyEdit(root, edit, this.#edits);
-  }
-
-  async fetch(path: string, { changesLeft = Infinity, filesMax }: Omit<Fetch, 'type'> = {}) {
-    const host = { name: 'node', destination: 'node', isLocal: true };
-    const PATH = `${programs}:${process.env['PATH']}`;
-    const env = { PATH, DSH_LOGIN: 'sh -c', LIMIT: String(filesMax ?? '') };
-    const entries = markOpenFiles(this.job, listTree(this.job, '.'));
-    const digests = new Map(readDigests(this.job, listTouched(entries, this.#submitted)));
-    const results = selectResults(entries, this.#submitted, digests);
-    const { base } = loadBase(path, this.#bases.get(path), results);
-    const source = {
-      ...findRemoteChanges(base, results),
-      root: this.job,
-      download: (wanted: readonly string[], to: string) =>
-        receiveFiles({ host, env }, { names: wanted, from: this.job, to }),
-      listChanging: async (files: readonly Entry[]) => listChanging(this.job, files),
-      readDigests: async (wanted: readonly string[]) => readDigests(this.job, wanted),
-    };
-    const state = {
-      base,
-      trash: this.trash,
-      save: (next: Base) => {
-        crash.check();
-        this.#bases.set(path, serializeBase(next));
-      },
-    };
-
-    crash.changesLeft = changesLeft;
-    try {
-      const target = { path, policy: () => true, adjustSteps: keepLargerFiles };
-      const { steps, error } = await receiveResults(source, target, state);
-      if (steps.some(({ action }) => action === 'conflict')) return 'conflict';
-      return error ? 'failed' : 'complete';
-    } catch (error) {
-      if (crash.changesLeft >= 0) throw error;
-      return 'failed';
-    } finally {
-      crash.changesLeft = Infinity;
-    }
-  }
-}
 
 /** Fetches the results, and checks what must hold after any fetch. */
 async function fetchSafely(world: World, fetch: Omit<Fetch, 'type'>, userContents: Set<string>) {
@@ -143,7 +48,7 @@ async function fetchSafely(world: World, fetch: Omit<Fetch, 'type'>, userContent
   for (const [name, content] of subtract(before, after!)) {
     expect(userContents, `the user's ${name}`).not.toContain(content);
     const isSuperseded = after!.has(name) && after!.get(name) === job!.get(name);
-    if (!isSuperseded) expect([...trash!.values()]).toContain(content);
+    if (!isSuperseded && !content.startsWith('->')) expect([...trash!.values()]).toContain(content);
   }
   return result;
 }
@@ -160,11 +65,6 @@ async function fetchOnce(world: World): Promise<string> {
 const setups = fc.array(names, { maxLength: 3 });
 const listOf = (...events: fc.Arbitrary<Event>[]) =>
   fc.array(fc.oneof(...events), { maxLength: 20, size: 'max' });
-
-beforeAll(() => {
-  preloadAddon();
-  fs.writeFileSync(`${programs}/rsync`, RSYNC, { mode: 0o755 });
-});
 
 const options = { tags: ['slow', 'rsync'], timeout: 60_000 + RUNS * 2000 };
 
@@ -351,4 +251,19 @@ test('a failed download adds no journal beside an outdated database', {
   for (const name of ['a/model', 'db', 'db-wal']) fs.writeFileSync(`${world.job}/${name}`, 'newer');
   expect(await world.fetch(world.results, { filesMax: 3 })).toBe('failed');
   expect(Object.fromEntries(readFiles(world.results))).toEqual({ 'a/model': '5', db: '3' });
+});
+
+test("a digest that was not requested does not replace a file's download", {
+  tags: ['rsync'],
+}, async () => {
+  const world = new World([]);
+  for (const name of ['a', 'b']) fs.writeFileSync(`${world.job}/${name}`, 'old');
+  await world.fetch(world.results);
+
+  // Both sides make the same change to `a`, so the node is asked for its digest.
+  for (const root of [world.job, world.results]) fs.writeFileSync(`${root}/a`, 'same');
+  fs.writeFileSync(`${world.job}/b`, 'newer');
+  world.forgedDigests = readDigests(world.results, ['b']);
+  expect(await world.fetch(world.results)).toBe('complete');
+  expect(fs.readFileSync(`${world.results}/b`, 'utf8')).toBe('newer');
 });

@@ -65,6 +65,19 @@ describe('removals', options, () => {
     );
   });
 
+  test('never pair a journal with a database that was opened outside of dsh', async () => {
+    const sync = createProject('mkdir d e; echo old | tee d/db d/db-wal e/lost >other');
+    const { directory } = await sync.request({ prepared: await sync.request() });
+    sync.shell('echo new >other; rm e/lost', directory);
+    expect(await sync.run('cat other e/lost | xargs')).toBe('new old');
+
+    sync.shell('echo new >d/db; rm d/db-wal', directory);
+    await expect(sync.request()).rejects.toThrow('earlier results had a conflict');
+    expect(sync.shell('cat d/* | xargs')).toBe('old old');
+    await accept(sync);
+    expect(await sync.run('grep . d/* /dev/null')).toBe('d/db:new');
+  });
+
   test('a wipe during a command removes nothing, and is a failure', async () => {
     const sync = createProject('echo 1 >a');
     await sync.run('rm -r "$PWD"');

@@ -95,6 +95,19 @@ export default function testDatasets(lab: ScenarioLab): void {
     await expect.poll(readCacheBytes, { timeout: 60_000 }).toBeLessThanOrEqual(10 * MIB);
   });
 
+  test('a full cache evicts the least recently used blocks', async () => {
+    await mountCache(lab, 'size=1G');
+    const script = `head -c 6M /dev/urandom >old; head -c 4M /dev/urandom >new
+      list() { ssh h2 "find ${CACHE}/files -type f $*"; }
+      $on cat old >/dev/null; stop_agents; list -exec touch -d -1day {} +
+      $on cat new >/dev/null; stop_agents
+      for minutes in +60 -60; do list -mmin $minutes -exec cat {} + | wc -c; done`;
+    const output = await run(script, { cacheSize: '8M' });
+    const [oldBytes, newBytes] = output.split('\n').map(Number);
+    expect(oldBytes, output).toBeLessThanOrEqual(4 * MIB);
+    expect(newBytes, output).toBeGreaterThanOrEqual(4 * MIB);
+  });
+
   test('an invalid DSH_CACHE_SIZE is refused', async () => {
     expect(await run('$on touch file; echo $? file*', { cacheSize: '50' })).toBe(
       '125 file*\ndsh: DSH_CACHE_SIZE: expected a size such as 200G, or 0\n',

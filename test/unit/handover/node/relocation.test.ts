@@ -16,6 +16,7 @@ test.each([
   ['s3://bucket/x,/data/x', 's3://bucket/x,/copy/x'],
   ['postgresql://db/app?sslrootcert=/data/x', 'postgresql://db/app?sslrootcert=/copy/x'],
   ['/database', '/database'],
+  ['/data-old/x /data.bak', '/data-old/x /data.bak'],
 ])('%s becomes %s', (text, expected) => {
   expect(relocate(text, [['/data', '/copy']])).toBe(expected);
 });
