@@ -47,7 +47,7 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
   checkComplete(directory, manifest);
 
   const results = widenResults(root, manifest);
-  const base = adoptLocalFiles(root, parseBase(manifest.base), results);
+  const base = adoptLocalFiles(root, parseBase({ ...manifest.base, rejected: [] }), results);
   const policy = await loadAccessCheck(root);
   const project = { root, repositories, policy, remoteNowMs, outputFiles: [], report };
   const source = createSource(directory, manifest, results);

@@ -3,7 +3,7 @@ import type { AccessCheck } from '../export-policy/path-access.ts';
 import type { Base } from '../project/base.ts';
 import type { Listing } from '../project/reconcile.ts';
 import type { FileSet } from './file-set.ts';
-import type { Include } from './project-record.ts';
+import type { Include, LateEdit } from './project-record.ts';
 import type { Reporter } from './protocol.ts';
 import type { SyncRecord } from './record.ts';
 import type { RemoteListing } from './remote-listing.ts';
@@ -39,6 +39,7 @@ export interface UploadSides {
   readonly absentNames: readonly string[];
   /** The paths that are included, or were at the last upload. */
   readonly includedNames: readonly string[];
+  readonly lateEdits: readonly LateEdit[];
   readonly remote: Omit<RemoteListing, 'ignoredNames'>;
   /** Whether other commands are running. Their changes then stay, unless the user has edited the file. */
   readonly isShared: boolean;

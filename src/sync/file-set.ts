@@ -151,7 +151,8 @@ function isSelected({ names, parents, includedNames }: FileSet, name: string): b
   return names.has(name) || parents.has(name) || isIncluded(includedNames, name);
 }
 
-function listIgnoredLocally(
+/** Returns the names of the entries that local git ignores, or would if they existed. */
+export function listIgnoredLocally(
   root: string,
   entries: readonly Pick<Entry, 'name' | 'kind'>[],
 ): string[] {

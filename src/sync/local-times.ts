@@ -1,11 +1,11 @@
 /** Applies `timestamps.ts` to downloads, and reports the cases in which a local build may be misled. */
 import { lstatSync, writeFileSync } from 'node:fs';
 import { formatNames } from '../core/text/name-list.ts';
-import type { Base } from '../project/base.ts';
 import type { InstallStep, Listings } from '../project/install-plan.ts';
-import { hasSameContents, isFileDigest } from '../project/listing.ts';
+import { hasSameContents } from '../project/listing.ts';
 import type { Staging } from '../project/staging.ts';
 import { readLocalEntry } from '../project/target.ts';
+import { findLateEdits, recordLateEdits } from './late-edits.ts';
 import type { Reporter } from './protocol.ts';
 import {
   type Anchor,
@@ -47,14 +47,16 @@ export function assignTimes(
   const plan = planTimes(copies, anchors);
   const unordered = describeUnordered(plan);
   if (unordered) report('failure', unordered);
-  if (files.some(({ action }) => action === 'install')) {
-    reportUnsentEdits(root, listings.base, new Set(anchors.map(({ name }) => name)), {
-      outputFiles,
-      report,
-    });
-  }
 
   const nowNs = chooseCurrentNs(staging, copies, anchors, report);
+  const intact = new Set(anchors.map(({ name }) => name));
+  const others = [...listings.base.common.keys()].filter((name) => !intact.has(name));
+  const edited = findLateEdits(root, listings.base, others, outputFiles);
+  // A file that both sides have only touched gets its time now.
+  const received = new Set(copies.map(({ name }) => name));
+  const lateNames = edited.filter((name) => !received.has(name));
+  recordLateEdits(root, lateNames, Number(nowNs / 1000n) / 1000, report);
+
   const timed = files.map((step) => ({
     ...step,
     timeNs: resolveTime(plan.times.get(step.entry.name)!, root, nowNs),
@@ -71,29 +73,6 @@ function toCopy({ entry: { name, version }, digest }: FileStep, { local }: Listi
   const previous = local.digests.get(name);
   const hasNewContents = previous !== undefined && !hasSameContents(previous, digest);
   return { name, senderMs: parseMtimeMs('remote', version), hasNewContents };
-}
-
-/** Names the local edits that the results predate, although their times will say otherwise. */
-function reportUnsentEdits(
-  root: string,
-  base: Base,
-  unchangedNames: ReadonlySet<string>,
-  { outputFiles, report }: Omit<DownloadContext, 'remoteNowMs'>,
-): void {
-  const edited = [...base.common].filter(([name, { digest, localVersion }]) => {
-    if (unchangedNames.has(name) || !isFileDigest(digest) || !localVersion) return false;
-    const entry = readLocalEntry(root, name);
-    if (entry?.kind !== 'file') return false;
-    if (parseMtimeMs('local', entry.version) === parseMtimeMs('local', localVersion)) return false;
-    const stats = lstatSync(`${root}/${name}`, { bigint: true, throwIfNoEntry: false });
-    return !outputFiles.includes(`${stats?.dev} ${stats?.ino}`);
-  });
-  if (edited.length === 0) return;
-  const names = formatNames(edited.map(([name]) => name));
-  report(
-    'notice',
-    `a local build may consider the results up to date, but they predate your changes to ${names}; touch those files`,
-  );
 }
 
 /**

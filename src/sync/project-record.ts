@@ -14,6 +14,15 @@ export interface ProjectRecord {
   readonly includes: readonly Include[];
   /** The conflicts that the user has not resolved, and that no later command has mentioned. */
   readonly conflicts: readonly { readonly directory: string; readonly names: string }[];
+  readonly lateEdits: readonly LateEdit[];
+}
+
+/** A local edit that is older than results which were built without it. On a node, it must be newer. */
+export interface LateEdit {
+  readonly name: string;
+  readonly mtimeMs: number;
+  /** The local time of the newest of those results. */
+  readonly resultsMs: number;
 }
 
 /** A path that `--include` has added to the copied set. */
@@ -36,16 +45,16 @@ export function updateProjectRecord<Change extends Partial<ProjectRecord>>(
   return withLock(directory, () => {
     const before = readProjectRecord(root);
     const result = change(before);
-    const { includes = before.includes, conflicts = before.conflicts } = result;
-    if (includes.length + conflicts.length === 0) rmSync(path, { force: true });
-    else updateFile(path, JSON.stringify({ root, includes, conflicts }), 0o600);
+    const { includes, conflicts, lateEdits } = { ...before, ...result };
+    if (includes.length + conflicts.length + lateEdits.length === 0) rmSync(path, { force: true });
+    else updateFile(path, JSON.stringify({ root, includes, conflicts, lateEdits }), 0o600);
     return result;
   });
 }
 
 /** Returns a project's record, which is empty if nothing is remembered. */
 export function readProjectRecord(root: string): ProjectRecord {
-  return readRecordFile(hashValue(root)) ?? { root, includes: [], conflicts: [] };
+  return readRecordFile(hashValue(root)) ?? { root, includes: [], conflicts: [], lateEdits: [] };
 }
 
 /** Returns the records of all projects. */

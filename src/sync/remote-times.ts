@@ -2,6 +2,7 @@
 import { findRejection } from '../project/base.ts';
 import { type Entry, hasSameContents } from '../project/listing.ts';
 import type { UploadSides } from './comparison.ts';
+import type { LateEdit } from './project-record.ts';
 import {
   type Anchor,
   listAnchors,
@@ -33,10 +34,14 @@ export function planUploadTimes(
   clocks: Clocks,
 ): UploadTimes {
   const { base, remote } = sides;
-  const copies = uploads.filter(({ kind }) => kind === 'file').map((each) => toCopy(sides, each));
+  const files = uploads.filter(({ kind }) => kind === 'file');
+  const lateEdits = new Map(sides.lateEdits.map((edit) => [edit.name, edit]));
+  const copies = files.map((file) => toCopy(sides, file, lateEdits.get(file.name)));
   // Each distinct time takes a process, and nothing has been built in an empty workspace.
   if (remote.entries.size === 0) {
-    const future = copies.filter(({ senderMs }) => senderMs >= clocks.remoteNowMs);
+    const late = copies.filter(({ name, senderMs }) => senderMs === lateEdits.get(name)?.resultsMs);
+    const firstMs = findOldestMs(late, clocks.remoteNowMs);
+    const future = copies.filter(({ senderMs }) => senderMs >= firstMs);
     return { ...planTimes(future, []), touched: [] };
   }
 
@@ -54,10 +59,20 @@ export function planUploadTimes(
   return { ...planTimes([...moved, ...liftEdits(sides, copies, moved)], anchors), touched };
 }
 
-function toCopy(sides: UploadSides, { name, version }: Entry): TimedCopy {
+function toCopy(
+  sides: UploadSides,
+  { name, version }: Entry,
+  lateEdit: LateEdit | undefined,
+): TimedCopy {
   const hasNewContents =
     sides.remote.entries.has(name) && (isEdited(sides, name) || isReverted(sides, name));
-  return { name, senderMs: parseMtimeMs('local', version), hasNewContents };
+  const mtimeMs = parseMtimeMs('local', version);
+  const senderMs = mtimeMs === lateEdit?.mtimeMs ? lateEdit.resultsMs : mtimeMs;
+  return { name, senderMs, hasNewContents };
+}
+
+function findOldestMs(copies: readonly TimedCopy[], limitMs: number): number {
+  return copies.reduce((oldest, { senderMs }) => Math.min(oldest, senderMs), limitMs);
 }
 
 /** Returns whether the user has given a file of the base other contents. */
@@ -82,9 +97,10 @@ function createMisplacedCheck(
   copies: readonly TimedCopy[],
   { remoteNowMs }: Clocks,
 ): (anchor: Anchor) => boolean {
-  const revertedMs = copies
-    .filter(({ name }) => isReverted(sides, name))
-    .reduce((oldest, { senderMs }) => Math.min(oldest, senderMs), Infinity);
+  const revertedMs = findOldestMs(
+    copies.filter(({ name }) => isReverted(sides, name)),
+    Infinity,
+  );
   // A running command may have written a file since the node's clock was read.
   const futureMs = sides.isShared ? Infinity : remoteNowMs + FUTURE_MARGIN_MS;
   return ({ senderMs, receiverMs }) => senderMs >= revertedMs || receiverMs > futureMs;

@@ -159,7 +159,7 @@ async function compare(
   return comparison;
 }
 
-/** Waits a second if the node's timestamps are whole seconds. A change in the same second would leave a file's version as it is. */
+/** Waits if the node's timestamps are whole seconds, so that the next change gets another version. */
 async function awaitClockTick(workspace: Workspace): Promise<void> {
   if (Number.isInteger(workspace.openedSeconds)) await sleep(1000);
 }

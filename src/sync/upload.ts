@@ -20,6 +20,7 @@ import { getKind } from './changes.ts';
 import { commitUpload } from './commit.ts';
 import type { Comparison, UploadSides } from './comparison.ts';
 import { findExcluded, isGone, type LocalFiles } from './file-set.ts';
+import { readProjectRecord } from './project-record.ts';
 import { applyUpdates, saveRecord } from './record.ts';
 import { NodeError } from './shell-session.ts';
 import { describeUnordered } from './timestamps.ts';
@@ -39,7 +40,16 @@ export async function sendChanges(comparison: Upload): Promise<boolean> {
   const absentNames = listAbsent(comparison, local.entries);
   const clocks = { localNowMs: Date.now(), remoteNowMs: workspace.openedSeconds * 1000 };
   const includedNames = [...record.includes, ...comparison.includes].map(({ name }) => name);
-  const sides = { base: record.base, local, absentNames, includedNames, remote, isShared };
+  const { lateEdits } = readProjectRecord(comparison.local.root);
+  const sides = {
+    base: record.base,
+    local,
+    absentNames,
+    includedNames,
+    lateEdits,
+    remote,
+    isShared,
+  };
   const plan = planUpload(sides, clocks);
   checkPlan(comparison, plan);
   reportDifferences(comparison, plan);
@@ -128,7 +138,8 @@ async function upload(
   const getDigest = (name: string): string =>
     digests.get(name) ?? record.base.common.get(name)!.digest;
   const staging = `${dirname(workspace.lockPath)}/incoming.${randomName(8)}`;
-  const trash = `${dirname(workspace.lockPath)}/trash/${new Date().toISOString().replaceAll(':', '')}`;
+  const time = new Date().toISOString().replaceAll(':', '');
+  const trash = `${dirname(workspace.lockPath)}/trash/${time}`;
   await stageFiles(comparison, plan.files, staging);
 
   const copies = [...plan.files, ...plan.touched].map(({ name }): BaseUpdate => {

@@ -9,6 +9,7 @@ import { listGit, runGit } from '../project/git.ts';
 import { type InstallStep, selectNames } from '../project/install-plan.ts';
 import { isAtOrBelow, readReachableEntry } from '../project/listing.ts';
 import type { Staging } from '../project/staging.ts';
+import { listIgnoredLocally } from './file-set.ts';
 import { IGNORE_FILE_BYTES_MAX, keepsIgnoring } from './ignore-rules.ts';
 
 const IGNORE_REASON = 'that change could stop git from ignoring a file';
@@ -39,13 +40,13 @@ export function findWideningSteps(
     if (isAtOrBelow(name, settings.files) || settings.traversed.has(name)) {
       refusals.set(name, SETTINGS_REASON);
     } else if (isIgnoreFile(name) && !removed.has(dirname(name)) && !isHarmless(step, staging)) {
-      refusals.set(name, IGNORE_REASON);
+      if (!isIgnoredDirectory(staging.target, dirname(name))) refusals.set(name, IGNORE_REASON);
     }
   }
   return refusals;
 }
 
-/** Some filesystems ignore case. */
+/** Returns whether git reads rules from a name. Some filesystems ignore case. */
 function isIgnoreFile(name: string): boolean {
   return basename(name).toLowerCase() === '.gitignore';
 }
@@ -57,6 +58,17 @@ function isHarmless({ action, entry }: InstallStep, { target, files }: Staging):
   if (action === 'remove') return oldText !== undefined && keepsIgnoring(oldText, '');
   const newText = kind === 'file' ? readRules(files, name) : undefined;
   return oldText !== undefined && newText !== undefined && keepsIgnoring(oldText, newText);
+}
+
+/**
+ * Returns whether the rules above a directory ignore it, so that git reads no rules in it. For a name
+ * that ends with a slash, git would also apply the directory's own rules.
+ */
+function isIgnoredDirectory(root: string, name: string): boolean {
+  const kinds = ['file', 'directory'] as const;
+  return (
+    name !== '.' && kinds.every((kind) => listIgnoredLocally(root, [{ name, kind }]).length > 0)
+  );
 }
 
 /** Returns the text of an ignore file, or undefined if it depends on git's version whether it applies. */

@@ -121,6 +121,14 @@ describe('times', options, () => {
     expect(await sync.run(':').then(() => sync.run('make -s; cat o'))).toBe('2');
   });
 
+  test.for(['two', 'new'])('that edit is also newer on the node %s', async (node) => {
+    const sync = createProject(`${MAKEFILE}; echo 1 >i`);
+    await sync.run(':', { node: 'two' });
+    await runDuring(sync, 'make', 'echo 2 >i');
+    expect(await sync.run('make -s; cat o', { node })).toBe('2');
+    expect(await sync.run('make -q; cat o')).toBe('2');
+  });
+
   test.for([
     ['an old source', 'make -s; touch -d -1hour i'],
     ["an output in the node's future", 'make -s; touch -d +1hour o'],

@@ -75,6 +75,13 @@ describe('a result never widens the set', options, () => {
     ]);
   });
 
+  test('and may change the rules in an included directory, unless only they ignore it', async () => {
+    const sync = createProject('mkdir out; echo /out/ >>.gitignore; echo "*" >d/.gitignore');
+    await sync.run('echo "!a" | tee out/.gitignore >d/.gitignore', { includedPaths: ['out', 'd'] });
+    expect(sync.failures).toEqual([expect.stringMatching(/^d\/\.gitignore went to/)]);
+    expect(sync.shell('cat out/.gitignore d/.gitignore')).toBe('!a\n*');
+  });
+
   test('through an included link', async () => {
     const sync = createProject();
     const included = { includedPaths: ['out/d'] };

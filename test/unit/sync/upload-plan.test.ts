@@ -37,6 +37,7 @@ function plan(baseTree: string, localTree: string, remoteTree: string, options: 
     local,
     absentNames,
     includedNames: ['out'],
+    lateEdits: [],
     remote,
     isShared: options.isShared ?? false,
   };
@@ -101,7 +102,7 @@ function planTimes(changes: { local?: Entry; remote?: Entry; remoteSeconds?: num
   const remote = { entries: list('remote'), prunedNames: new Set([]), openNames: new Set([]) };
   const local = { entries: list('local'), digests };
   const { times, touched } = planUpload(
-    { base, local, absentNames: [], includedNames: [], remote, isShared: false },
+    { base, local, absentNames: [], includedNames: [], lateEdits: [], remote, isShared: false },
     clocks,
   );
   const inPlace = touched.map(({ name }) => name).join('');

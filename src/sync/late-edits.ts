@@ -1,0 +1,60 @@
+/** Finds the local edits that results predate, although their times say otherwise. */
+import { lstatSync } from 'node:fs';
+import { formatNames } from '../core/text/name-list.ts';
+import type { Base } from '../project/base.ts';
+import { isFileDigest } from '../project/listing.ts';
+import { readLocalEntry } from '../project/target.ts';
+import { updateProjectRecord } from './project-record.ts';
+import type { Reporter } from './protocol.ts';
+import { parseMtimeMs } from './timestamps.ts';
+
+/**
+ * Returns those of `names` that the user has written or touched since the last upload.
+ *
+ * @param outputFiles `DEVICE INODE` of the files to leave out, because they get dsh's own output.
+ */
+export function findLateEdits(
+  root: string,
+  base: Base,
+  names: readonly string[],
+  outputFiles: readonly string[],
+): string[] {
+  return names.filter((name) => {
+    const { digest, localVersion } = base.common.get(name)!;
+    if (!isFileDigest(digest) || localVersion === undefined) return false;
+    const mtimeMs = readMtimeMs(root, name);
+    if (mtimeMs === undefined || mtimeMs === parseMtimeMs('local', localVersion)) return false;
+    const stats = lstatSync(`${root}/${name}`, { bigint: true, throwIfNoEntry: false });
+    return !outputFiles.includes(`${stats?.dev} ${stats?.ino}`);
+  });
+}
+
+/**
+ * Lets later uploads date some edits after the results. dsh does not change their local times, so it
+ * asks the user to.
+ */
+export function recordLateEdits(
+  root: string,
+  names: readonly string[],
+  resultsMs: number,
+  report: Reporter,
+): void {
+  if (names.length === 0) return;
+  const added = names.map((name) => ({ name, mtimeMs: readMtimeMs(root, name) ?? 0, resultsMs }));
+  const addedNames = new Set(names);
+  updateProjectRecord(root, ({ lateEdits }) => {
+    const remaining = lateEdits.filter(
+      ({ name, mtimeMs }) => !addedNames.has(name) && readMtimeMs(root, name) === mtimeMs,
+    );
+    return { lateEdits: [...remaining, ...added] };
+  });
+  report(
+    'notice',
+    `a local build may consider the results up to date, but they predate your changes to ${formatNames(names)}; touch those files`,
+  );
+}
+
+function readMtimeMs(root: string, name: string): number | undefined {
+  const entry = readLocalEntry(root, name);
+  return entry?.kind === 'file' ? parseMtimeMs('local', entry.version) : undefined;
+}
