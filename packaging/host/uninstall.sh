@@ -27,6 +27,7 @@ main() {
     summary="kept the files that process $user_pid of another caller uses"
   fi
   [ -z "$prefix" ] || [ ! -e "$prefix/lib/dsh" ] || PREFIX=$prefix "$prefix/lib/dsh/packaging/install" --remove || exit 1
+  rm -f "$state"/projects/.lock-*
   rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state/handovers" "$state/workspaces" \
     "$state/projects" "$state/conflicts" "$state" 2>/dev/null
   for_each_data_home remove_empty_storage

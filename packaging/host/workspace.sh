@@ -31,7 +31,7 @@ require_programs() {
   # BusyBox and old versions lack some options. None of these commands changes a file.
   find / -maxdepth 0 -readable -printf '' 2>/dev/null || fail_missing 'GNU find' findutils
   has_coreutils_options >/dev/null 2>&1 || fail_missing 'GNU coreutils 8.30 or later' coreutils
-  rsync --protect-args --ignore-missing-args --version >/dev/null 2>&1 || fail_missing 'rsync 3.1 or later' rsync
+  rsync --protect-args --ignore-missing-args -@-1 --version >/dev/null 2>&1 || fail_missing 'rsync 3.1.3 or later' rsync
   case $(git --version) in
     'git version 1.'* | 'git version 2.'[0-9].* | 'git version 2.1'[0-5].*) fail_missing 'git 2.16 or later' git ;;
   esac

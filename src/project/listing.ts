@@ -22,7 +22,7 @@ export type Entry = Infer<typeof entrySchema>;
 
 /** The schema of `Entry`. */
 export const entrySchema = v.object({
-  name: v.string(),
+  name: v.pipe(v.string(), v.maxLength(1 << 16)),
   /** `other` covers devices, sockets, pipes, unreadable directories and names that are not UTF-8. */
   kind: v.picklist(['file', 'directory', 'link', 'other']),
   size: v.number(),
@@ -33,6 +33,8 @@ export const entrySchema = v.object({
 /** The most that any filesystem rounds a timestamp by. */
 const TIME_RESOLUTION_MS_MAX = 2000;
 
+/** This suffices for about half a million directories. */
+const ANCESTOR_CHARACTERS_MAX = 32 << 20;
 const EXECUTABLE_SUFFIX = ' executable';
 
 const chunk = Buffer.alloc(1 << 20);
@@ -162,13 +164,22 @@ export function isAtOrBelow(name: string, tops: ReadonlySet<string>): boolean {
   return tops.has(name) || listAncestors(name).some((each) => tops.has(each));
 }
 
-/** Returns the directories that lead to any of the names. */
+/**
+ * Returns the directories that lead to any of the names.
+ *
+ * @throws If they would take too much memory, as a few very deep names from a node can.
+ */
 export function listAllAncestors(names: Iterable<string>): Set<string> {
   const ancestors = new Set<string>();
+  let characterCount = 0;
   for (const name of names) {
     for (let end = name.lastIndexOf('/'); end > 0; end = name.lastIndexOf('/', end - 1)) {
       if (ancestors.has(name.slice(0, end))) break;
       ancestors.add(name.slice(0, end));
+      characterCount += end;
+    }
+    if (characterCount > ANCESTOR_CHARACTERS_MAX) {
+      throw new Error('there are too many directories to copy; make git ignore some');
     }
   }
   return ancestors;

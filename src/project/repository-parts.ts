@@ -28,18 +28,19 @@ export function findRepositoryParts(
     ...installs.filter(({ kind }) => kind === 'directory').map(({ name }) => name),
     ...listAllAncestors(installs.map(({ name }) => name)),
   ];
+  const removed = new Set(selectNames(steps, 'remove'));
+  const remains = (name: string): boolean => existsLocally(name) && !removed.has(name);
   const isPart = (name: string): boolean => PART.test(basename(name));
   const added = [
     ...files.filter(isPart),
-    ...new Set(directories.filter((name) => isPart(name) && !isHead(name) && !existsLocally(name))),
+    ...new Set(directories.filter((name) => isPart(name) && !isHead(name) && !remains(name))),
   ];
 
   const addedKeys = new Set(added.map((name) => name.toLowerCase()));
-  const removed = new Set(selectNames(steps, 'remove'));
   function isRepository(directory: string): boolean {
     const has = (part: string): boolean => {
       const name = joinName(directory, part);
-      return addedKeys.has(name.toLowerCase()) || (existsLocally(name) && !removed.has(name));
+      return addedKeys.has(name.toLowerCase()) || remains(name);
     };
     return has('HEAD') && (has('commondir') || (has('objects') && has('refs')));
   }

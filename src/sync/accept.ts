@@ -1,5 +1,5 @@
 /** Installs the results of a conflict for `dshctl accept`. That needs no node, because they are all local. */
-import { constants, copyFileSync, mkdirSync } from 'node:fs';
+import { constants, copyFileSync, mkdirSync, readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { formatNames } from '../core/text/name-list.ts';
 import { loadAccessCheck } from '../export-policy/path-access.ts';
@@ -11,20 +11,24 @@ import {
   updateBase,
 } from '../project/base.ts';
 import { explainSkip, isForbiddenName } from '../project/fetchable.ts';
-import { groupByReason } from '../project/install-plan.ts';
+import { groupByReason, type InstallStep } from '../project/install-plan.ts';
 import {
   type Entry,
   findRealPath,
+  joinName,
   listAllAncestors,
   listTree,
   readDigest,
   readDigests,
+  readEntry,
   readReachableEntry,
 } from '../project/listing.ts';
 import type { Source } from '../project/receive.ts';
 import { type ConflictManifest, readManifest, resolveConflict } from './conflicts.ts';
+import { findExcluded, readFileSet } from './file-set.ts';
 import { trackIncludes } from './includes.ts';
 import { installResults } from './install.ts';
+import { readProjectRecord } from './project-record.ts';
 import type { Reporter } from './protocol.ts';
 import { locateConflicts } from './state-paths.ts';
 
@@ -40,7 +44,9 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
   const isConflict = directory && dirname(directory) === findRealPath(locateConflicts());
   const manifest = isConflict ? readManifest(directory) : undefined;
   if (!directory || !manifest) {
-    throw new Error(`${path}: expected the directory that dsh --sync has named after a conflict`);
+    throw new Error(
+      `${path}: expected the directory that dsh --sync has named after a conflict; if it has refused results instead, copy those yourself`,
+    );
   }
   const { root, repositories, remoteNowMs } = manifest;
   if (findRealPath(root) !== root) throw new Error(`the project ${root} is gone`);
@@ -52,7 +58,11 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
   const project = { root, repositories, policy, remoteNowMs, outputFiles: [], report };
   const source = createSource(directory, manifest, results);
   const steps = await trackIncludes(root, () =>
-    installResults(source, { ...project, keeps: 'all', lostNames: [] }, { base, save() {} }),
+    installResults(
+      source,
+      { ...project, keeps: 'all', lostNames: [], isRestored: false },
+      { base, save() {} },
+    ),
   );
   for (const [reason, names] of groupByReason(steps, 'conflict')) {
     throw new Error(
@@ -62,6 +72,7 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
   for (const [reason, names] of groupByReason(steps, 'refuse')) {
     report('failure', `left ${formatNames(names)} in ${directory}: ${reason}`);
   }
+  reportNeighbors(manifest, steps, report);
   resolveConflict(root, directory);
   return root;
 }
@@ -128,4 +139,31 @@ function createSource(
     readDigests: async (names) => readDigests(directory, names),
     listChanging: async () => [],
   };
+}
+
+/** Names the local changes beside the replaced files. They may belong to those, as a journal does. */
+function reportNeighbors(
+  { root, repositories, base, changes }: ConflictManifest,
+  steps: readonly InstallStep[],
+  report: Reporter,
+): void {
+  const replaced = steps.filter((step) => step.action === 'install' && !step.isNew);
+  const directories = new Set(replaced.map(({ entry }) => dirname(entry.name)));
+  const { common } = parseBase(base);
+  const resultNames = new Set(changes.map(({ name }) => name));
+  const changed = [...directories]
+    .flatMap((name) => readdirSync(`${root}/${name}`).map((child) => joinName(name, child)))
+    .flatMap((name) => readEntry(root, name) ?? [])
+    .filter(({ name, kind }) => kind === 'file' && !resultNames.has(name))
+    .filter(({ name, version }) => version !== common.get(name)?.localVersion);
+
+  const includedNames = readProjectRecord(root).includes.map(({ name }) => name);
+  const set = readFileSet(root, includedNames, repositories);
+  const ignored = findExcluded(set, { ignoredNames: new Set() }, changed);
+  const names = formatNames(changed.map(({ name }) => name).filter((name) => !ignored.has(name)));
+  if (!names) return;
+  report(
+    'warning',
+    `kept your ${names} beside the results; remove any that belongs to a replaced file, such as a database's journal`,
+  );
 }

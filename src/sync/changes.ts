@@ -39,7 +39,8 @@ export function findChanges(comparison: Comparison): Changes {
     ...missing.map((name) => ({ name, kind: getKind(record.base.common.get(name)!) })),
     ...[...directories].map((name) => ({ name, kind: 'directory' as const })),
   ]);
-  excludeIgnoredParents(remote, changes, excluded);
+  const created = changes.filter(({ name }) => !record.base.common.has(name));
+  excludeIgnoredParents(remote, created, excluded);
 
   function findIgnoredPath(name: string): string[] {
     const top = [...listAncestors(name), name].find((each) => excluded.has(each));
@@ -67,10 +68,10 @@ function isVisible({ record, remote }: Comparison, name: string): boolean {
 /** Excludes each new directory that has only ignored contents, such as a virtualenv. */
 function excludeIgnoredParents(
   remote: RemoteListing,
-  changed: readonly Entry[],
+  created: readonly Entry[],
   excluded: Set<string>,
 ): void {
-  const names = changed.filter(({ kind }) => kind === 'directory').map(({ name }) => name);
+  const names = created.filter(({ kind }) => kind === 'directory').map(({ name }) => name);
   const children = groupByParent(names.length > 0 ? remote.entries.values() : []);
   for (const name of names.sort().reverse()) {
     if (children.get(name)?.every((child) => excluded.has(child.name))) excluded.add(name);
@@ -100,6 +101,6 @@ export function reportIgnoredPaths(
   const which = names.length > 1 ? 'the first' : 'it';
   report(
     'notice',
-    `new files that git ignores stay on ${node}: ${formatNames(names)}; to get ${which}, run: ${command}`,
+    `files that git ignores stay on ${node}: ${formatNames(names)}; to get ${which}, run: ${command}`,
   );
 }

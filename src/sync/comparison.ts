@@ -37,7 +37,7 @@ export interface UploadSides {
   readonly local: Pick<Listing, 'entries' | 'digests'>;
   /** The names of the copied set that the project lacks, and that the workspace may still have. */
   readonly absentNames: readonly string[];
-  /** The paths that are included, or were at the last upload. */
+  /** The paths that are included, or have ever been. */
   readonly includedNames: readonly string[];
   readonly lateEdits: readonly LateEdit[];
   readonly remote: Omit<RemoteListing, 'ignoredNames'>;

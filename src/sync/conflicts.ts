@@ -45,7 +45,7 @@ export function resolveConflict(root: string, directory: string): void {
 export function reportUnresolved(root: string, report: Reporter): void {
   for (const { directory, names } of readProjectRecord(root).conflicts) {
     report(
-      'notice',
+      'warning',
       `using your local files, although ${names} had a conflict; the node's results are in ${directory}; ${describeChoice(directory)}`,
     );
     resolveConflict(root, directory);

@@ -52,6 +52,7 @@ export async function fetchChanges(
     mayReportConflict: phase === 'after' || !isShared,
   });
   const deferredNames = selectNames(steps, 'defer');
+  record.isRestored = false;
   record.hasDeferredChanges = deferredNames.length > 0;
   if (!hasCommandRun) undoRemovals(comparison, removals, deferredNames);
 
@@ -121,6 +122,7 @@ function install(
     policy,
     keeps,
     lostNames,
+    isRestored: record.isRestored,
     remoteNowMs,
     outputFiles,
     report,

@@ -120,7 +120,7 @@ function selectRealDirectories(root: string, names: readonly string[]): Set<stri
  */
 export function findExcluded(
   set: FileSet,
-  { ignoredNames }: RemoteListing,
+  { ignoredNames }: Pick<RemoteListing, 'ignoredNames'>,
   entries: readonly Pick<Entry, 'name' | 'kind'>[],
 ): Set<string> {
   const results = findResultsDirectories(set.root, entries);

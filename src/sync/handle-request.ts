@@ -15,6 +15,7 @@ import { rememberIncludes, resolveIncluded } from './includes.ts';
 import { readProjectRecord } from './project-record.ts';
 import type { PreparedWorkspace, Reporter, SyncRequest } from './protocol.ts';
 import { startListing } from './remote-listing.ts';
+import { locateWorkspaceRecord } from './state-paths.ts';
 import { collectResults, prepareWorkspace } from './synchronize.ts';
 import { createWorkspace, type NodeAccess, reopenWorkspace } from './workspace.ts';
 
@@ -38,7 +39,7 @@ async function prepare(
   const { destination, remoteShell, directory } = request;
   const root = findRoot(directory);
   const givenNames = request.includedPaths.map((path) => resolveIncluded(root, directory, path));
-  const includes = rememberIncludes(root, givenNames, report);
+  const includes = rememberIncludes(root, givenNames, destination, report);
   const includedNames = includes.map(({ name }) => name);
   const known = listKnownDirectories(destination, root);
 
@@ -70,6 +71,7 @@ async function prepare(
     moves: [...new Set([root, findAlias(root)])].map((path) => [path, workspace.root]),
     givenNames,
     lockPath,
+    recordDirectory: locateWorkspaceRecord(lockPath),
     start: await prepareWorkspace(workspace, project),
   };
 }

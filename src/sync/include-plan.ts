@@ -15,17 +15,17 @@ export interface IncludePlan {
 /**
  * Adds a command's paths to the remembered ones, and drops those that have disappeared.
  *
- * @param id The ID for the added paths.
+ * @param origin The members that the added paths get.
  */
 export function planIncludes(
   remembered: readonly Include[],
   givenNames: readonly string[],
   getStatus: (name: string) => PathStatus,
-  id: string,
+  origin: Pick<Include, 'id' | 'destination'>,
 ): IncludePlan {
-  // A path that has never existed may still be created by a command.
-  const isLost = ({ name, hasExisted }: Include): boolean =>
-    getStatus(name) === 'link' || (hasExisted && getStatus(name) === 'missing');
+  // A path that is expected, or that a command has removed, may still be created.
+  const isLost = ({ name, state }: Include): boolean =>
+    getStatus(name) === 'link' || (state === 'present' && getStatus(name) === 'missing');
   const kept = remembered.filter((include) => !isLost(include));
   const keptNames = kept.map(({ name }) => name);
   const candidates = [...new Set(givenNames)].filter((name) => !isIncluded(keptNames, name));
@@ -36,15 +36,29 @@ export function planIncludes(
   const isSuperseded = ({ name }: Include): boolean => isIncluded(addedNames, name);
   const includes = [
     ...kept.filter((include) => !isSuperseded(include)),
-    ...addedNames.map((name) => ({ name, id, hasExisted: false })),
+    ...addedNames.map((name) => ({ ...origin, name, state: 'expected' as const })),
   ];
   return {
-    includes: includes.map((each) => ({ ...each, hasExisted: getStatus(each.name) === 'present' })),
+    includes: includes.map((each) =>
+      getStatus(each.name) === 'present' ? { ...each, state: 'present' } : each,
+    ),
     addedNames,
     dropped: remembered
       .filter((include) => isLost(include) && !isSuperseded(include))
       .map(({ name }) => ({ name, status: getStatus(name) })),
   };
+}
+
+/** Returns the dropped paths whose files the nodes must still keep, even if git does not ignore them. */
+export function listDropped(
+  earlier: readonly string[],
+  { includes, dropped }: IncludePlan,
+  getStatus: (name: string) => PathStatus,
+): string[] {
+  const includedNames = includes.map(({ name }) => name);
+  return [...earlier, ...dropped.map(({ name }) => name)].filter(
+    (name) => getStatus(name) === 'missing' && !isIncluded(includedNames, name),
+  );
 }
 
 /** Returns whether a name is an included path, or lies below one. `.` includes every name. */
@@ -55,4 +69,22 @@ export function isIncluded(includedNames: readonly string[], name: string): bool
 /** Returns whether a list has an include, from the same time that it was added. */
 export function hasInclude(includes: readonly Include[], { name, id }: Include): boolean {
   return includes.some((each) => each.name === name && each.id === id);
+}
+
+/**
+ * Returns the included paths whose locally missing files a node should send again, instead of
+ * deleting them. That is what including a path again is for. But once the project has had the path,
+ * other nodes must follow it, because a command may have removed those files since.
+ *
+ * @param known The includes at the node's last upload.
+ */
+export function selectRefetched(
+  includes: readonly Include[],
+  known: readonly Include[],
+  destination: string,
+): string[] {
+  return includes
+    .filter((include) => !hasInclude(known, include))
+    .filter((include) => include.destination === destination || include.state === 'expected')
+    .map(({ name }) => name);
 }

@@ -4,7 +4,7 @@ import { quoteIfNeeded } from '../core/text/shell-command.ts';
 import { randomName } from '../os/random-name.ts';
 import { isForbiddenName } from '../project/fetchable.ts';
 import { findRealPath, isBytecode, listAncestors, readEntry } from '../project/listing.ts';
-import { type PathStatus, planIncludes } from './include-plan.ts';
+import { listDropped, type PathStatus, planIncludes } from './include-plan.ts';
 import { type Include, readProjectRecord, updateProjectRecord } from './project-record.ts';
 import type { Reporter } from './protocol.ts';
 
@@ -50,17 +50,21 @@ export function readPathStatus(root: string, name: string): PathStatus {
 export function rememberIncludes(
   root: string,
   givenNames: readonly string[],
+  destination: string,
   report: Reporter,
 ): readonly Include[] {
-  const plan = updateProjectRecord(root, ({ includes }) =>
-    planIncludes(includes, givenNames, (name) => readPathStatus(root, name), randomName(8)),
-  );
+  const getStatus = (name: string): PathStatus => readPathStatus(root, name);
+  const plan = updateProjectRecord(root, (record) => {
+    const origin = { id: randomName(8), destination };
+    const planned = planIncludes(record.includes, givenNames, getStatus, origin);
+    return { ...planned, droppedNames: listDropped(record.droppedNames, planned, getStatus) };
+  });
   for (const { name, status } of plan.dropped) {
     const reason =
       status === 'link' ? 'it now leads through a link' : 'it is gone from the project';
     report(
-      'notice',
-      `${name} is no longer included, because ${reason}; the nodes keep their files`,
+      'warning',
+      `${name} is no longer included, because ${reason}; the nodes keep their files, and commands there still see them`,
     );
   }
   for (const name of plan.addedNames) {
@@ -89,7 +93,7 @@ export async function trackIncludes<Value>(
     const update = (include: Include): Include =>
       exists(include) === before.get(include.name) || !before.has(include.name)
         ? include
-        : { ...include, hasExisted: exists(include) };
+        : { ...include, state: exists(include) ? 'present' : 'removed' };
     if (before.size > 0) {
       updateProjectRecord(root, ({ includes }) => ({ includes: includes.map(update) }));
     }

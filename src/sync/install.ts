@@ -18,6 +18,7 @@ import {
   type Source,
 } from '../project/receive.ts';
 import type { Target } from '../project/target.ts';
+import { withLinkLock } from './link-lock.ts';
 import { assignTimes, type DownloadContext } from './local-times.ts';
 import { locateTrash, locateWorkspaceRecords } from './state-paths.ts';
 import { findWideningSteps } from './widening.ts';
@@ -32,6 +33,8 @@ export interface Destination extends DownloadContext {
   readonly keeps: 'none' | 'larger' | 'all';
   /** The local files that stay, although the node has lost them. */
   readonly lostNames: readonly string[];
+  /** Whether the results may be old files from a backup. */
+  readonly isRestored: boolean;
 }
 
 /**
@@ -50,19 +53,22 @@ export async function installResults(
     policy,
     findRefusals: (steps, staging) => findWideningSteps(steps, state.base, staging, repositories),
     adjustSteps(steps, listings, staging) {
-      const conflicts = findStaleNeighbors(project, steps);
+      const conflicts = findDoubtfulSteps(project, steps);
       if (conflicts.length > 0) return conflicts;
       return assignTimes(keepReplaced(project, steps, listings), staging, listings, project);
     },
   };
   const [trash, lockPath] = [locateTrash(root), locateWorkspaceRecords()];
   mkdirSync(lockPath, { recursive: true, mode: 0o700 });
-  const { steps, error } = await receiveResults(source, target, {
-    ...state,
-    trash,
-    trashesLinks: true,
-    lockPath,
-  });
+  const receive = () =>
+    receiveResults(source, target, {
+      ...state,
+      trash,
+      trashesLinks: true,
+      lockPath,
+    });
+  const hasLinks = source.changes.some(({ kind }) => kind === 'link');
+  const { steps, error } = await (hasLinks ? withLinkLock(root, 'exclusive', receive) : receive());
 
   reportTrash(project, steps, trash);
   if (error instanceof InstallError) {
@@ -79,27 +85,20 @@ export async function installResults(
 }
 
 /**
- * Returns a conflict for each file that would be replaced beside a lost one. That may be the journal
- * of a database which was opened outside of dsh, and would corrupt the new version.
+ * Returns a conflict for each result that only the user can judge. A restored workspace may have files
+ * that have since been removed. And a lost file may be the journal of a database beside it, which was
+ * opened outside of dsh. It would corrupt the new version.
  */
-function findStaleNeighbors(
-  { lostNames }: Destination,
+function findDoubtfulSteps(
+  { lostNames, isRestored }: Destination,
   steps: readonly InstallStep[],
 ): InstallStep[] {
-  const replaced = steps.filter((step) => step.action === 'install' && !step.isNew);
-  const names = new Set(
-    selectNeighbors(
-      replaced.map(({ entry }) => entry.name),
-      lostNames,
-    ),
-  );
-  return replaced
-    .filter(({ entry }) => names.has(entry.name))
-    .map(({ entry }) => ({
-      entry,
-      action: 'conflict',
-      reason: 'a file beside it has been removed',
-    }));
+  const installs = steps.filter((step) => step.action === 'install');
+  const replacedNames = installs.filter(({ isNew }) => !isNew).map(({ entry }) => entry.name);
+  const besideLost = new Set(selectNeighbors(replacedNames, lostNames));
+  return installs
+    .filter(({ entry }) => isRestored || besideLost.has(entry.name))
+    .map(({ entry }) => ({ entry, action: 'conflict', reason: 'no command has made this change' }));
 }
 
 function keepReplaced(
@@ -126,7 +125,7 @@ function reportTrash(
     const names = formatNames(files.map(({ entry }) => entry.name));
     const size = formatSize(sumSizes(listTree(trash, '.')));
     const what = keeps === 'all' ? 'your versions' : 'what the command has removed';
-    report('notice', `moved ${what} to the trash, ${trash} (${size} in all): ${names}`);
+    report('notice', `moved ${what} to the trash, ${trash} (${size} so far): ${names}`);
   }
   const shrunk = keeps === 'larger' && describeShrunk(steps, 'a command', trash);
   if (shrunk) report('notice', shrunk);

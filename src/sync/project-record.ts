@@ -12,6 +12,8 @@ import { locateProjectRecords } from './state-paths.ts';
 export interface ProjectRecord {
   readonly root: string;
   readonly includes: readonly Include[];
+  /** The paths that stopped being included when they disappeared, and are still missing. */
+  readonly droppedNames: readonly string[];
   /** The conflicts that the user has not resolved, and that no later command has mentioned. */
   readonly conflicts: readonly { readonly directory: string; readonly names: string }[];
   readonly lateEdits: readonly LateEdit[];
@@ -30,8 +32,10 @@ export interface Include {
   readonly name: string;
   /** Random. It tells a workspace that a path has been included again since its last command. */
   readonly id: string;
-  /** Whether the project has had the path, so that its absence means that the user has deleted it. */
-  readonly hasExisted: boolean;
+  /** The ssh destination of the command that has added it. */
+  readonly destination: string;
+  /** What the project last had. If a `present` path is missing, the user has deleted it. */
+  readonly state: 'expected' | 'present' | 'removed';
 }
 
 /** Changes some members of a project's record durably, and returns what `change` has returned. */
@@ -45,21 +49,30 @@ export function updateProjectRecord<Change extends Partial<ProjectRecord>>(
   return withLock(directory, () => {
     const before = readProjectRecord(root);
     const result = change(before);
-    const { includes, conflicts, lateEdits } = { ...before, ...result };
-    if (includes.length + conflicts.length + lateEdits.length === 0) rmSync(path, { force: true });
-    else updateFile(path, JSON.stringify({ root, includes, conflicts, lateEdits }), 0o600);
+    const { includes, droppedNames, conflicts, lateEdits } = { ...before, ...result };
+    const lists = { includes, droppedNames, conflicts, lateEdits };
+    if (Object.values(lists).every(({ length }) => length === 0)) rmSync(path, { force: true });
+    else updateFile(path, JSON.stringify({ root, ...lists }), 0o600);
     return result;
   });
 }
 
 /** Returns a project's record, which is empty if nothing is remembered. */
 export function readProjectRecord(root: string): ProjectRecord {
-  return readRecordFile(hashValue(root)) ?? { root, includes: [], conflicts: [], lateEdits: [] };
+  return (
+    readRecordFile(hashValue(root)) ?? {
+      root,
+      includes: [],
+      droppedNames: [],
+      conflicts: [],
+      lateEdits: [],
+    }
+  );
 }
 
 /** Returns the records of all projects. */
 export function listProjectRecords(): ProjectRecord[] {
-  // A file that starts with a dot is an update in progress.
+  // A file that starts with a dot is a lock, or an update in progress.
   const keys = listIfExists(locateProjectRecords()).filter((key) => !key.startsWith('.'));
   return keys.flatMap((key) => readRecordFile(key) ?? []);
 }

@@ -36,6 +36,8 @@ export interface PreparedWorkspace {
   readonly givenNames: readonly string[];
   /** The file that the command must lock. */
   readonly lockPath: string;
+  /** The local directory of the workspace's record. */
+  readonly recordDirectory: string;
   readonly start: StartState;
 }
 
@@ -46,14 +48,18 @@ export interface StartState {
 }
 
 /** A line on the program's stdout. The last one for each request is `done` or `error`. */
-export type SyncEvent =
-  | { readonly kind: 'notice' | 'failure'; readonly message: string }
-  | SyncOutcome;
+export type SyncEvent = { readonly kind: Severity; readonly message: string } | SyncOutcome;
 
 /** How a request has ended. After an error that `isNodeSpecific`, another node may still work. */
 export type SyncOutcome =
   | { readonly kind: 'done'; readonly prepared: PreparedWorkspace }
   | { readonly kind: 'error'; readonly message: string; readonly isNodeSpecific: boolean };
 
-/** Receives lines for the user. After a `failure`, the command must not appear to have succeeded. */
-export type Reporter = (kind: 'notice' | 'failure', message: string) => void;
+/**
+ * `-q` hides a `notice`, but not a `warning`. After a `failure`, the command must not appear to have
+ * succeeded.
+ */
+export type Severity = 'notice' | 'warning' | 'failure';
+
+/** Receives lines for the user. */
+export type Reporter = (kind: Severity, message: string) => void;

@@ -26,9 +26,13 @@ export interface SyncRecord {
   /** The project's included paths at the last upload, and those whose size the user has been told. */
   includes: readonly Include[];
   announcedIncludes: readonly Include[];
+  /** All paths that have ever been included here. Their files may exist nowhere else. */
+  everIncludedNames: readonly string[];
   /** The workspace's last `openedSeconds` and `marker`. */
   openedSeconds: number;
   marker: string;
+  /** Whether the workspace has gone back to an earlier state, and has not been fetched since. */
+  isRestored: boolean;
   /** How many commands have been started whose results have not been fetched. */
   pendingCommandCount: number;
   /** Whether the last fetch has left changes on the node, because a file was being written. */
@@ -43,8 +47,10 @@ const emptyRecord: Omit<SyncRecord, 'directory' | 'base'> = {
   forcedNames: [],
   includes: [],
   announcedIncludes: [],
+  everIncludedNames: [],
   openedSeconds: 0,
   marker: '',
+  isRestored: false,
   pendingCommandCount: 0,
   hasDeferredChanges: false,
   reportedPaths: [],

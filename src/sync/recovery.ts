@@ -5,7 +5,7 @@ import { isAtOrBelow, readDigest } from '../project/listing.ts';
 import { readLocalEntry, settleDownloads } from '../project/target.ts';
 import type { Comparison } from './comparison.ts';
 import { findExcluded } from './file-set.ts';
-import { hasInclude, isIncluded } from './include-plan.ts';
+import { isIncluded, selectRefetched } from './include-plan.ts';
 import { applyUpdates, saveRecord, type SyncRecord } from './record.ts';
 import { readRemoteDigests } from './remote-listing.ts';
 import type { Workspace } from './workspace.ts';
@@ -16,6 +16,7 @@ export function detectRestore(record: SyncRecord, workspace: Workspace): void {
   record.openedSeconds = workspace.openedSeconds;
   if (!isRestored) return;
   record.base = parseBase();
+  record.isRestored = true;
   // Opening the workspace has erased the evidence.
   saveRecord(record);
 }
@@ -29,6 +30,7 @@ export async function recoverRecord(comparison: Comparison): Promise<void> {
   forgetWipedFiles(comparison);
   forgetDeletedOpenFiles(comparison);
   forgetDeletedResults(comparison);
+  record.everIncludedNames = [...new Set([...record.everIncludedNames, ...local.includedNames])];
   recordForcedFiles(comparison);
 }
 
@@ -78,22 +80,22 @@ function forgetDeletedOpenFiles({ record, local, remote }: Comparison): void {
 }
 
 /** Forgets what the user deleted while a path was not included, so that including it fetches those files. */
-function forgetDeletedResults({ record, local, remote, includes, report }: Comparison): void {
-  const added = includes.filter((include) => !hasInclude(record.includes, include));
-  const addedNames = added.map(({ name }) => name);
+function forgetDeletedResults(comparison: Comparison): void {
+  const { workspace, record, local, remote, includes, report } = comparison;
+  const addedNames = selectRefetched(includes, record.includes, workspace.peer.host.destination);
   const deleted = [...remote.entries.values()].filter(
     ({ name }) =>
       isIncluded(addedNames, name) &&
       record.base.common.has(name) &&
       !readLocalEntry(local.root, name),
   );
-  const names = [...findExcluded({ ...local, includedNames: [] }, remote, deleted)];
+  const ignored = findExcluded({ ...local, includedNames: [] }, remote, deleted);
+  const names = deleted
+    .map(({ name }) => name)
+    .filter((name) => ignored.has(name) || isIncluded(record.everIncludedNames, name));
   applyUpdates(record, forgetNames(names));
-  if (names.length === 0) return;
-  report(
-    'notice',
-    `fetching again the ignored results that you have deleted: ${formatNames(names)}`,
-  );
+  const files = formatNames(names.filter((name) => remote.entries.get(name)?.kind === 'file'));
+  if (files) report('notice', `fetching again the included files that you have deleted: ${files}`);
 }
 
 /** Records the ignored files that git tracks. Once deleted, they look like files that have left the set. */

@@ -1,5 +1,5 @@
 /** Asks git on a node which files of a workspace its .gitignore files match. */
-import { joinName, listAncestors, trimSlash } from '../project/listing.ts';
+import { joinName, listAllAncestors, listAncestors, trimSlash } from '../project/listing.ts';
 import { formatCommand, type ShellSession } from './shell-session.ts';
 
 /** What git says about a workspace. */
@@ -50,7 +50,7 @@ export async function requestStatus(
 
 /** Omits what belongs to another repository, or leads to one. */
 function parseStatus(lines: readonly string[], repositories: ReadonlySet<string>) {
-  const leading = new Set([...repositories].flatMap((top) => [...listAncestors(top), top]));
+  const leading = new Set([...repositories, ...listAllAncestors(repositories)]);
   let top = '.';
   return lines.flatMap((line) => {
     const [code, path] = [line.slice(0, 2), line.slice(3)];

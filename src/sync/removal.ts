@@ -12,6 +12,7 @@ import { type SyncRecord, withSyncRecord } from './record.ts';
 import { parseListing, readRemoteDigests } from './remote-listing.ts';
 import { type ShellSession, startShellSession } from './shell-session.ts';
 import { locateTrash } from './state-paths.ts';
+import { clearUnfetched } from './unfetched.ts';
 
 /** The outcome of deleting a storage. */
 export interface StorageRemoval {
@@ -56,6 +57,7 @@ export async function removeWorkspace(
       if (!isForced) await checkSaved(shell, storage, project, record);
       await shell.run('cd /; remove_storage');
       rmSync(`${record.directory}/record`, { force: true });
+      clearUnfetched(lockPath);
       orUndefined(() => rmdirSync(record.directory));
       const trash = project && locateTrash(project);
       return { hasExisted: true, keptTrash: trash && existsSync(trash) ? trash : undefined };

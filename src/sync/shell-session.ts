@@ -28,6 +28,8 @@ const OPERANDS_MAX = 250;
 
 /** Roughly what a string takes in memory, besides its characters. */
 const STRING_OVERHEAD_BYTES = 32;
+/** Far more than any name has. Processing a name takes time and memory for each of its parts. */
+const FIELD_CHARACTERS_MAX = 1 << 20;
 
 /** Starts the shell, without waiting for the node. */
 export async function startShellSession({ host, env }: FilteredLogin): Promise<ShellSession> {
@@ -62,7 +64,7 @@ async function* splitResponses(
   for await (const chunk of output.setEncoding('utf8') as AsyncIterable<string>) {
     const parts = chunk.split('\0');
     totalBytes += chunk.length + parts.length * STRING_OVERHEAD_BYTES;
-    if (totalBytes > limitBytes) {
+    if (totalBytes > limitBytes || partial.length > FIELD_CHARACTERS_MAX) {
       throw new NodeError(
         'the workspace has too many files to list; make git ignore some, or raise DSH_SNAPSHOT_LIMIT',
       );

@@ -2,7 +2,9 @@
  * Names what `dsh --sync` keeps in the caller's state directory:
  *
  *     workspaces/KEY/record    the record of a workspace (`record.ts`)
+ *     workspaces/KEY/unfetched exists after an interrupted command (`unfetched.ts`)
  *     projects/KEY             the record of a project (`project-record.ts`)
+ *     projects/.lock-KEY       see `link-lock.ts`
  *     conflicts/NAME           results that could not be installed in their project
  *     conflicts/.NAME          what `dshctl accept` needs to install them (`conflicts.ts`)
  *     trash/NAME               the files that commands have removed from a project

@@ -15,6 +15,7 @@ import type { StartState } from './protocol.ts';
 import { saveRecord, type SyncRecord, withSyncRecord } from './record.ts';
 import { detectRestore, recoverRecord } from './recovery.ts';
 import { type ListingStart, listWorkspace } from './remote-listing.ts';
+import { clearUnfetched, reportUnfetched } from './unfetched.ts';
 import { sendChanges } from './upload.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -53,13 +54,14 @@ export function prepareWorkspace(
       const outcome = await fetchChanges(comparison, 'before');
       if (!project.isShared && !workspace.isInUse) record.pendingCommandCount = 0;
       if (outcome !== 'unchanged') saveRecord(record);
+      clearUnfetched(workspace.lockPath);
       if (outcome === 'conflict') {
         throw new Error(
           'the command was not started, because earlier results had a conflict; to use your own files, run it again',
         );
       }
 
-      if (outcome === 'changed') files = project.select();
+      if (outcome === 'changed' || attempt > 0) files = project.select();
       // New .gitignore files may have added names that the listing does not cover.
       const isCovered = [...files.parents].every(
         (name) => !comparison.remote.prunedNames.has(name),
@@ -70,6 +72,7 @@ export function prepareWorkspace(
       announceIncludes({ ...comparison, local: files });
       if (!(await sendChanges({ ...comparison, local: files }))) continue;
       reportUnresolved(files.root, project.report);
+      reportUnfetched(files.root, project.report);
       record.includes = project.includes;
       record.pendingCommandCount += 1;
       saveRecord(record);

@@ -15,11 +15,14 @@ import {
   sumSizes,
 } from '../project/listing.ts';
 import { InterruptedError, sendFiles } from '../project/rsync.ts';
+import { readLocalEntry } from '../project/target.ts';
 import { selectSendable } from '../project/tree.ts';
 import { getKind } from './changes.ts';
 import { commitUpload } from './commit.ts';
 import type { Comparison, UploadSides } from './comparison.ts';
 import { findExcluded, isGone, type LocalFiles } from './file-set.ts';
+import { isIncluded } from './include-plan.ts';
+import { withLinkLock } from './link-lock.ts';
 import { readProjectRecord } from './project-record.ts';
 import { applyUpdates, saveRecord } from './record.ts';
 import { NodeError } from './shell-session.ts';
@@ -31,25 +34,27 @@ type Upload = Comparison<LocalFiles>;
 /**
  * Updates the workspace and the record, which the caller must save.
  *
- * @returns False, having changed nothing, if the node's files are no longer as listed.
+ * @returns False, having changed nothing, if either side is no longer as listed.
  * @throws If an edit cannot be sent.
  */
-export async function sendChanges(comparison: Upload): Promise<boolean> {
+export function sendChanges(comparison: Upload): Promise<boolean> {
+  return withLinkLock(comparison.local.root, 'shared', () => planAndUpload(comparison));
+}
+
+async function planAndUpload(comparison: Upload): Promise<boolean> {
   const { workspace, record, remote, isShared } = comparison;
+  const { root, directories: selected } = comparison.local;
+  // Since the files were selected, another command may have installed a link.
+  if (selected.some((name) => readLocalEntry(root, name)?.kind === 'link')) return false;
+
+  const { lateEdits, droppedNames } = readProjectRecord(root);
   const local = listLocal(comparison);
-  const absentNames = listAbsent(comparison, local.entries);
+  const absentNames = listAbsent(comparison, local.entries).filter(
+    (name) => !isIncluded(droppedNames, name),
+  );
   const clocks = { localNowMs: Date.now(), remoteNowMs: workspace.openedSeconds * 1000 };
-  const includedNames = [...record.includes, ...comparison.includes].map(({ name }) => name);
-  const { lateEdits } = readProjectRecord(comparison.local.root);
-  const sides = {
-    base: record.base,
-    local,
-    absentNames,
-    includedNames,
-    lateEdits,
-    remote,
-    isShared,
-  };
+  const { base, everIncludedNames: includedNames } = record;
+  const sides = { base, local, absentNames, includedNames, lateEdits, remote, isShared };
   const plan = planUpload(sides, clocks);
   checkPlan(comparison, plan);
   reportDifferences(comparison, plan);
@@ -160,8 +165,14 @@ async function stageFiles(
   staging: string,
 ): Promise<void> {
   const list = { names: files.map(({ name }) => name), from: local.root, to: staging };
-  // The workspace is only a basis for rsync's deltas, because its sizes and times prove nothing.
-  const options = ['--ignore-missing-args', '--ignore-times', `--copy-dest=${workspace.root}`];
+  const options = [
+    '--ignore-missing-args',
+    // The workspace is only a basis for rsync's deltas, because its sizes and times prove nothing.
+    `--copy-dest=${workspace.root}`,
+    '--ignore-times',
+    // A new directory would otherwise keep the current time, if its own is within the same second.
+    '--modify-window=-1',
+  ];
   try {
     await sendFiles(workspace.peer, list, options);
   } catch (error) {

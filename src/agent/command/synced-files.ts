@@ -11,6 +11,7 @@ import { readCommandContext } from '../../export-policy/command-grants.ts';
 import { relocate } from '../../handover/node/relocation.ts';
 import { readLocalMounts } from '../../os/mounts/local-mounts.ts';
 import type { PreparedWorkspace, Reporter, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
+import { markUnfetched } from '../../sync/unfetched.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { findCommandRules } from '../filesystem/session/command-rules.ts';
 import type { Channel } from '../transport/channel.ts';
@@ -97,9 +98,12 @@ function createFiles(
       running.delete(prepared);
       isFetching = true;
       const outcome = await enqueue(sync, prepared, onFailure);
+      if (outcome.kind === 'error') await markUnfetched(prepared, sync.node);
       stopFetching(outcome.kind === 'error' ? outcome.message : undefined);
     },
     release() {
+      // Otherwise `close` has been called, and knows the outcome.
+      if (running.has(prepared)) void markUnfetched(prepared, sync.node);
       running.delete(prepared);
       stopFetching('interrupted');
       sync.controller.abort();
@@ -123,9 +127,12 @@ async function enqueue(
   onFailure: (message: string) => void,
 ): Promise<SyncOutcome> {
   const { invocation, node, channel, controller } = sync;
-  const { request, notifier } = invocation;
-  const report: Reporter = (kind, message) =>
-    kind === 'failure' ? onFailure(message) : notifier.notify(message);
+  const { request, notifier, reply } = invocation;
+  const report: Reporter = (kind, message) => {
+    if (kind === 'failure') onFailure(message);
+    else if (kind === 'warning') reply({ type: 'error', message });
+    else notifier.notify(message);
+  };
   const { environment } = readCommandText(request.command);
   const options = { environment, report, signal: controller.signal };
   const outages = { ...createOutageReporter(invocation, node), onLost() {} };

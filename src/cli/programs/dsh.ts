@@ -149,7 +149,7 @@ With NODE, dsh copies the project and the active conda environment or virtualenv
     )
     .option(
       '--include <PATH>',
-      `with NODE or --sync, copy PATH although git ignores it; may be repeated
+      `with NODE or --sync, copy PATH although git ignores it; may be repeated, and --sync remembers it
 
 With \`--sync\`, PATH stays included in the project's later commands, on every node, until you delete it or run \`dshctl uninclude\`. It must not lead through a symbolic link.`,
     )

@@ -126,6 +126,7 @@ test.each([
   ['runs/latest', '/jobs/app/runs/3', { action: 'install', linkText: '3' }],
   ['runs/top', '/jobs/app', { action: 'install', linkText: '..' }],
   ['self', '../app', { action: 'install', linkText: '.' }],
+  ['d/up', '../self/..', stepOf('skip', 'may be outside the project')],
   ['up', '..', stepOf('skip', 'outside the project')],
   ['sibling', '/jobs/app2', stepOf('skip', 'outside the project')],
   ['hooks', '.git/hooks', stepOf('skip', 'outside the project')],

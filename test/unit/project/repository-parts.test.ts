@@ -13,6 +13,8 @@ test.each([
   ['HEAD=1', 'objects/ refs/a=1', '', 'objects refs'],
   ['HEAD=1 objects/ refs=1', 'refs=2', '', 'refs'],
   ['HEAD=1', 'commondir=1', '', 'commondir'],
+  ['objects=1 refs/', 'HEAD=1 objects/', 'objects=1', 'HEAD'],
+  ['HEAD=1 objects=1 refs/', 'objects/', 'objects=1', 'objects'],
   ['', 'HEAD=1 objects/', '', ''],
   ['', 'HEAD=1 d/objects/ d/refs/', '', ''],
   ['', 'HEAD/ objects/ refs/', '', ''],

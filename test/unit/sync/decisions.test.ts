@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { keepsIgnoring } from '../../../src/sync/ignore-rules.ts';
-import { type PathStatus, planIncludes } from '../../../src/sync/include-plan.ts';
+import { type PathStatus, planIncludes, selectRefetched } from '../../../src/sync/include-plan.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 describe('a change to .gitignore', () => {
@@ -23,6 +23,7 @@ describe('a change to .gitignore', () => {
     ['', '\xef\xbb\xbf!a\n', false],
     ['\xef\xbb\xbfa\n', 'b\n\xef\xbb\xbfa\n', false],
     ['!a\n*\n', '*\n!a\n', false],
+    ['!a\n*\nb\n', '*\n!a\nb\n', false],
     ['!a\n*\n', '!a\n*\n!a\n', false],
   ])('from %j to %j is harmless: %s', (oldText, newText, expected) => {
     expect(keepsIgnoring(oldText, newText)).toBe(expected);
@@ -67,15 +68,37 @@ test.each([
   (remembered, given, status, ...expected) => {
     const split = (text: string): string[] => text.split(' ').filter(Boolean);
     const old = split(remembered).map((word) => {
-      return { name: word.replace('+', ''), id: '', hasExisted: word.startsWith('+') };
+      return {
+        name: word.replace('+', ''),
+        id: '',
+        destination: 'one',
+        state: word.startsWith('+') ? 'present' : 'expected',
+      } as const;
     });
-    const plan = planIncludes(old, split(given), (): PathStatus => status, '*');
+    const plan = planIncludes(old, split(given), (): PathStatus => status, {
+      id: '*',
+      destination: 'one',
+    });
     expect([
       plan.includes
-        .map(({ name, id, hasExisted }) => `${hasExisted ? '+' : ''}${name}${id}`)
+        .map(({ name, id, state }) => `${state === 'present' ? '+' : ''}${name}${id}`)
         .join(' '),
       plan.addedNames.join(' '),
       plan.dropped.map(({ name }) => name).join(' '),
     ]).toEqual(expected);
+  },
+);
+
+test.each([
+  ['one', 'present', 'old', ['out']],
+  ['one', 'expected', 'new', []],
+  ['two', 'expected', 'old', ['out']],
+  ['two', 'present', 'old', []],
+  ['two', 'removed', 'old', []],
+] as const)(
+  'node %s sends deleted files again if the path is %s, and it knows the %s ID: %j',
+  (node, state, id, expected) => {
+    const include = { name: 'out', id: 'new', destination: 'one', state };
+    expect(selectRefetched([include], [{ ...include, id }], node)).toEqual(expected);
   },
 );

@@ -1,6 +1,7 @@
 /** Tests that a node which runs any command, and lies about its files, stays inside the copied set. */
 import { writeFileSync } from 'node:fs';
 import { describe, expect, test, vi } from 'vitest';
+import type { ShellSession } from '../../../src/sync/shell-session.ts';
 import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
 
 const options = { tags: ['slow', 'rsync'] };
@@ -82,6 +83,22 @@ describe('a result never widens the set', options, () => {
     expect(sync.shell('cat out/.gitignore d/.gitignore')).toBe('!a\n*');
   });
 
+  test('through a link that another command installs after the selection', async () => {
+    const sync = createProject('mkdir e; echo public >e/key');
+    const prepared = await sync.request();
+    sync.shell('rm -r e; ln -s d e', prepared.directory);
+    let fetched: Promise<unknown> | undefined;
+    const wrapShell = (shell: ShellSession): ShellSession => ({
+      ...shell,
+      run(script) {
+        fetched ??= sync.request({ prepared });
+        return fetched.then(() => shell.run(script));
+      },
+    });
+    expect(await sync.run('grep -rs secret . || :', { node: 'two', wrapShell })).toBe('');
+    expect(sync.shell('readlink e')).toBe('d');
+  });
+
   test('through an included link', async () => {
     const sync = createProject();
     const included = { includedPaths: ['out/d'] };
@@ -147,6 +164,13 @@ describe('the limits count what arrives', options, () => {
     const sync = createProject();
     replaceProgram(sync, 'git', `case "$*" in *" status "*) ${script} ;; *) git "$@" ;; esac`);
     await expect(sync.request()).rejects.toThrow('too many files to list');
+  });
+
+  test('in a short listing of very deep names', async () => {
+    const sync = createProject();
+    const names = String.raw`printf "?? %s/$(printf %0990d 0 | sed s,0,a/,g)f\0" $(seq 2000)`;
+    replaceProgram(sync, 'git', `case "$*" in *" status "*) ${names} ;; *) git "$@" ;; esac`);
+    await expect(sync.request()).rejects.toThrow('too many directories');
   });
 
   test('in an error message', async () => {

@@ -130,6 +130,12 @@ export const cleaning: SyncCase[] = [
     '1 1',
   ],
   [
+    'compares the contents of a file that has not been fetched',
+    `$S --sh 'mkdir results; echo 1 >results/r'; mkdir results; echo 2 >results/r; dshctl clean pod:.; echo $?
+    echo 1 >results/r; dshctl clean pod:. >&2; echo $?`,
+    '1 0',
+  ],
+  [
     "needs --force for the node's trash",
     `$S --include results --sh 'mkdir results; touch results/a results/r'; rm results/r; $S true
     dshctl clean pod:.; echo $?; dshctl clean --force pod:. >&2; echo $?`,

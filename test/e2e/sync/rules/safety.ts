@@ -172,6 +172,13 @@ export const sequences: SyncCase[] = [
     '5 9000',
   ],
   [
+    'a command on another node names the results of an interrupted one, once, even with -q',
+    `start 'echo late >k'; kill -9 $pid; K='dsh -q --sync -H locked'
+    for i in {1..100}; do $K true 2>~/notice; [ ! -s ~/notice ] || break; done; $K true 2>&1
+    eval "$(grep -o 'dsh --sync.* true' ~/notice)"; $K cat k`,
+    'late',
+  ],
+  [
     'an included checkpoint beyond the size limit',
     `export DSH_SNAPSHOT_LIMIT=1M; $S --include results --sh 'mkdir results; head -c 2M /dev/zero >results/m'
     $S true; echo $? $(wc -c <results/m)`,

@@ -1,0 +1,40 @@
+/**
+ * Remembers the workspaces whose results have not been fetched, as after a killed client, so that a
+ * command on another node does not run without them unnoticed.
+ */
+import { rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import * as v from 'valibot';
+import { quoteIfNeeded } from '../core/text/shell-command.ts';
+import { listIfExists, readJson } from '../os/read-files.ts';
+import type { PreparedWorkspace, Reporter } from './protocol.ts';
+import { locateWorkspaceRecord, locateWorkspaceRecords } from './state-paths.ts';
+
+const FILE_NAME = 'unfetched';
+const schema = v.object({ project: v.string(), node: v.string() });
+
+/** Records that a command has ended without a complete fetch. Never rejects, because its client may be gone. */
+export async function markUnfetched(prepared: PreparedWorkspace, node: string): Promise<void> {
+  const text = JSON.stringify({ project: prepared.project, node });
+  await writeFile(`${prepared.recordDirectory}/${FILE_NAME}`, text).catch(() => {});
+}
+
+/** Removes the mark of the workspace that has this lock file, if there is one. */
+export function clearUnfetched(lockPath: string): void {
+  rmSync(`${locateWorkspaceRecord(lockPath)}/${FILE_NAME}`, { force: true });
+}
+
+/** Names each of a project's marked workspaces once, because its node may be gone for good. */
+export function reportUnfetched(root: string, report: Reporter): void {
+  const directory = locateWorkspaceRecords();
+  for (const path of listIfExists(directory).map((key) => `${directory}/${key}/${FILE_NAME}`)) {
+    const mark = readJson(schema, path);
+    if (mark?.project !== root) continue;
+    const command = `dsh --sync -H ${quoteIfNeeded(mark.node)} true`;
+    report(
+      'warning',
+      `this command runs without what an interrupted one may have left on ${mark.node}; to fetch that, run: ${command}`,
+    );
+    rmSync(path, { force: true });
+  }
+}

@@ -1,0 +1,64 @@
+/** Tests `dsh --sync` without a network: the order of modification times, with the real make. */
+import { describe, expect, test } from 'vitest';
+import { useLocalSync } from '../../../fixtures/local-sync.ts';
+import {
+  createProject,
+  options,
+  runDuring,
+  takeMessages,
+} from '../../../fixtures/sync-scenarios.ts';
+
+useLocalSync();
+
+const MAKEFILE = String.raw`printf 'o: i\n\t@cp i o\n' >Makefile`;
+
+describe('times', options, () => {
+  test('an edit during a command is newer than its results on the node, and is named', async () => {
+    const sync = createProject(`${MAKEFILE}; echo 1 >i; touch log linked`);
+    const outputFiles = [sync.shell('stat -c "%d %i" log')];
+    const prepared = await sync.request();
+    sync.shell('make', prepared.directory);
+    sync.shell('sleep 0.02; echo 2 | tee i >>log; chmod 600 linked');
+    await sync.request({ prepared, outputFiles });
+    expect(takeMessages(sync)).toMatch(/they predate your changes to i; touch/);
+    expect(await sync.run(':').then(() => sync.run('make -s; cat o'))).toBe('2');
+  });
+
+  test('a new directory keeps its time', async () => {
+    const sync = createProject('mkdir d; touch d/a; sleep 0.02; touch b');
+    expect(await sync.run('ls -dt b d | xargs')).toBe('b d');
+  });
+
+  test.for(['two', 'new'])('that edit is also newer on the node %s', async (node) => {
+    const sync = createProject(`${MAKEFILE}; echo 1 >i`);
+    await sync.run(':', { node: 'two' });
+    await runDuring(sync, 'make', 'echo 2 >i');
+    expect(await sync.run('make -s; cat o', { node })).toBe('2');
+    expect(await sync.run('make -q; cat o')).toBe('2');
+  });
+
+  test.for([
+    ['an old source', 'make -s; touch -d -1hour i'],
+    ["an output in the node's future", 'make -s; touch -d +1hour o'],
+  ] as const)('make on the node rebuilds once, despite %s', async ([, command]) => {
+    const sync = createProject(`${MAKEFILE}; echo 1 >i`);
+    await sync.run(command);
+    sync.shell('echo 2 >i; touch -d -2hour i');
+    expect(await sync.run('make -s; make -q; cat o')).toBe('2');
+  });
+
+  test('a result is newer than a local output from the future, which keeps its time', async () => {
+    const sync = createProject(`${MAKEFILE}; echo 1 >i; make -s; touch -d 2100-01-01 o`);
+    await sync.run('echo 2 >i');
+    expect(sync.shell('date -r o +%Y; make -s 2>/dev/null; cat o')).toBe('2100\n2');
+    expect(takeMessages(sync)).toContain('dated in the future, to be newer than o;');
+  });
+
+  test('after a conflict, the reverted files are in order, and newer than ignored outputs', async () => {
+    const sync = createProject('for each in a b c; do echo 1 >$each; sleep 0.02; done');
+    await runDuring(sync, 'echo 2 | tee b >e; mkdir out; touch out/o', 'echo mine >e');
+    const times = sync.shell('stat -c %y a b c e');
+    expect(await sync.run('ls -t a b c e out/o | xargs')).toBe('e c b out/o a');
+    expect(sync.shell('stat -c %y a b c e')).toBe(times);
+  });
+});
