@@ -74,7 +74,7 @@ export function readReachableEntry(root: string, name: string): Entry | undefine
 }
 
 /** Returns the times in the version of a regular file that `readEntry` has described. */
-export function parseTimes({ version }: Pick<Entry, 'version'>): {
+export function parseTimes({ version }: Entry): {
   mtimeMs: number;
   ctimeMs: number;
 } {

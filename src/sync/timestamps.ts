@@ -5,7 +5,7 @@
  */
 import { formatNames } from '../core/text/name-list.ts';
 import type { Base } from '../project/base.ts';
-import { type Entry, isFileDigest, parseTimes } from '../project/listing.ts';
+import { type Entry, isFileDigest } from '../project/listing.ts';
 
 /** A regular file that needs a time on the receiver. */
 export interface TimedCopy {
@@ -156,22 +156,26 @@ export function listAnchors(
   findReceived: (name: string) => Entry | undefined,
 ): Anchor[] {
   const receiver = sender === 'local' ? 'remote' : 'local';
-  return [...base.common].flatMap(([name, state]) => {
-    const [sent, received] = [state[`${sender}Version`], state[`${receiver}Version`]];
-    if (!isFileDigest(state.digest) || sent === undefined || received === undefined) return [];
-    const senderMs = parseMtimeMs(sender, sent);
-    const receiverMs = parseMtimeMs(receiver, received);
-    const entry = findReceived(name);
-    const isIntact = entry?.kind === 'file' && parseMtimeMs(receiver, entry.version) === receiverMs;
-    return isIntact && senderMs <= senderNowMs ? { name, senderMs, receiverMs } : [];
-  });
+  const anchors: Anchor[] = [];
+  for (const [name, { digest, localVersion, remoteVersion }] of base.common) {
+    if (localVersion === undefined || remoteVersion === undefined) continue;
+    const [sent, received] =
+      sender === 'local' ? [localVersion, remoteVersion] : [remoteVersion, localVersion];
+    const entry = isFileDigest(digest) ? findReceived(name) : undefined;
+    if (entry?.kind !== 'file') continue;
+    const [senderMs, receiverMs] = [parseMtimeMs(sender, sent), parseMtimeMs(receiver, received)];
+    const isIntact =
+      entry.version === received || parseMtimeMs(receiver, entry.version) === receiverMs;
+    if (isIntact && senderMs <= senderNowMs) anchors.push({ name, senderMs, receiverMs });
+  }
+  return anchors;
 }
 
 /** Returns the modification time in the version of a regular file, or 0 if a node has sent no valid one. */
 export function parseMtimeMs(side: 'local' | 'remote', version: string): number {
-  const { mtimeMs } = parseTimes({ version });
+  const time = Number(version.split(' ', 2)[1]);
   // find prints seconds.
-  const timeMs = side === 'local' ? mtimeMs : mtimeMs * 1000;
+  const timeMs = side === 'local' ? time : time * 1000;
   return Math.abs(timeMs) < Number.MAX_SAFE_INTEGER / 1000 ? timeMs : 0;
 }
 

@@ -1,5 +1,6 @@
 /** Sends the project's changes to a workspace whose own changes have been fetched. */
 import { dirname } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { formatSize } from '../core/text/quantity.ts';
@@ -145,13 +146,16 @@ async function upload(
   const staging = `${dirname(workspace.lockPath)}/incoming.${randomName(8)}`;
   const time = new Date().toISOString().replaceAll(':', '');
   const trash = `${dirname(workspace.lockPath)}/trash/${time}`;
-  await stageFiles(comparison, plan.files, staging);
 
   const copies = [...plan.files, ...plan.touched].map(({ name }): BaseUpdate => {
     return { type: 'begin', name, copy: { receiver: 'remote', digest: getDigest(name) } };
   });
   applyUpdates(record, copies);
-  saveRecord(record);
+  // The record reaches the disk while rsync connects.
+  await Promise.all([
+    stageFiles(comparison, plan.files, staging),
+    setImmediate().then(() => saveRecord(record)),
+  ]);
   const versions = await commitUpload(comparison, plan, { staging, trash });
   if (!versions) return false;
   reportTrash(comparison, plan, trash);
