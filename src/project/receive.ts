@@ -165,11 +165,16 @@ async function listUpdates(
     return { name, effect: isExtended ? 'extend' : 'replace', isChanging };
   }
 
+  // These have not arrived, because they were truncated or removed during the download.
+  const unfinished = selectNames(nearby, 'download').filter(
+    (name) => listings.local.entries.get(name)?.kind === 'file',
+  );
   // A file that makes room for a directory cannot stay.
   const remoteNames = new Set(listings.changes.map(({ name }) => name));
   const removals = selectNames(nearby, 'remove').filter((name) => !remoteNames.has(name));
   return [
     ...installs.map(describeInstall),
+    ...unfinished.map((name): FileUpdate => ({ name, effect: 'replace', isChanging: true })),
     ...removals.map((name): FileUpdate => ({ name, effect: 'remove', isChanging: false })),
   ];
 }

@@ -46,6 +46,8 @@ const PROGRESS_OPTIONS = ['--info=progress2', '--human-readable'];
 const progressIntervalMs = { min: 2000, max: 30_000 };
 /** rsync's exit status if files were deleted after they were listed. */
 const VANISHED_STATUS = 24;
+/** rsync's exit status if some files have had errors. */
+const PARTIAL_STATUS = 23;
 
 /**
  * Copies files, directories and symbolic links to the node, with their modes.
@@ -64,7 +66,7 @@ export function sendFiles(
 
 /**
  * Copies regular files from the node, which cannot make rsync create links or set special modes.
- * A file that a running job has removed since the listing is no error, and does not arrive.
+ * A file that a running job removes or truncates meanwhile is no error, and may not arrive.
  *
  * @param signal Interrupts the transfer.
  * @throws Like `sendFiles`. The files that have arrived by then are complete.
@@ -75,14 +77,14 @@ export function receiveFiles(
   signal?: AbortSignal,
 ): Promise<void> {
   const args = ['--ignore-missing-args', '--chmod=Du+rwx,Fu+r', `node:${from}/`, to];
-  return runRsync(peer, names, args, signal);
+  return runRsync(peer, names, args, { abortSignal: signal, mayShrink: true });
 }
 
 async function runRsync(
   { host, env, showsProgress, onProgress }: RsyncPeer,
   names: readonly string[],
   args: readonly string[],
-  abortSignal?: AbortSignal,
+  { abortSignal, mayShrink }: { abortSignal?: AbortSignal | undefined; mayShrink?: boolean } = {},
 ): Promise<void> {
   if (names.length === 0) return;
   const progress = onProgress || (showsProgress && isatty(2)) ? PROGRESS_OPTIONS : [];
@@ -100,6 +102,7 @@ async function runRsync(
 
   if (rsync.killed) throw new InterruptedError();
   if (status === 0 || status === VANISHED_STATUS) return;
+  if (status === PARTIAL_STATUS && mayShrink && hasOnlyShrunk(stderr)) return;
   throw new Error(`the transfer with ${host.name} failed: ${findCause(stderr)}`);
 }
 
@@ -116,7 +119,13 @@ function relayProgress(output: Readable, onProgress: (text: string) => void): vo
   });
 }
 
-/** A broken pipe is only the consequence of an error on the other side. */
+/** Returns whether rsync's only errors are about files that have ended early, which it then discards. */
+function hasOnlyShrunk(stderr: string): boolean {
+  const errors = stderr.match(/^rsync: .*/gm) ?? [];
+  return errors.length > 0 && errors.every((line) => /read errors mapping .*\(61\)$/.test(line));
+}
+
+/** Returns the first real error. A broken pipe is only the consequence of an error on the other side. */
 function findCause(stderr: string): string {
   const line = /^rsync: (?!.*Broken pipe).*/m.exec(stderr)?.[0] ?? stderr.split('\n')[0]!;
   return line.trim() || 'rsync was killed';

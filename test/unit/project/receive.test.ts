@@ -267,3 +267,20 @@ test("a digest that was not requested does not replace a file's download", {
   expect(await world.fetch(world.results)).toBe('complete');
   expect(fs.readFileSync(`${world.results}/b`, 'utf8')).toBe('newer');
 });
+
+test('a file that is truncated during its download is deferred, with its journal', {
+  tags: ['rsync'],
+}, async () => {
+  const world = new World([]);
+  for (const name of ['db', 'db-wal']) fs.writeFileSync(`${world.job}/${name}`, 'old');
+  await world.fetch(world.results);
+
+  for (const name of ['db', 'other']) fs.writeFileSync(`${world.job}/${name}`, 'newer');
+  fs.rmSync(`${world.job}/db-wal`);
+  expect(await world.fetch(world.results, { shrunkName: 'db' })).toBe('complete');
+  expect(Object.fromEntries(readFiles(world.results))).toEqual({
+    db: '3',
+    'db-wal': '3',
+    other: '5',
+  });
+});

@@ -1,6 +1,8 @@
-/** Tests where a node puts new snapshots. */
+/** Tests where a node puts new snapshots, and that it keeps one that is being uploaded. */
+import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { chooseDataHome } from '../../../../src/handover/node/store.ts';
+import { chooseDataHome, createSnapshot } from '../../../../src/handover/node/store.ts';
+import { preloadAddon } from '../../../fixtures/addon.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
 const volume = createTemporaryDirectory();
@@ -13,4 +15,12 @@ test.each([
   ['the default at first', '', '', ''],
 ])('chooses %s', (_, variable, last, expected) => {
   expect(chooseDataHome(variable, last)).toBe(expected);
+});
+
+test('a submission keeps out garbage collection, but no other submission', () => {
+  preloadAddon();
+  createSnapshot(volume, '/app', []);
+  const tryLock = (mode: string) =>
+    spawnSync('flock', [mode, '--nonblock', `${volume}/dsh-snapshots/lock`, 'true']).status;
+  expect([tryLock('--exclusive'), tryLock('--shared')]).toEqual([1, 0]);
 });

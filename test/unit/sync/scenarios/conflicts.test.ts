@@ -1,6 +1,7 @@
 /** Tests `dsh --sync` without a network: conflicts, and the changes that an upload must not overwrite. */
 import { describe, expect, test } from 'vitest';
 import type { ShellSession } from '../../../../src/sync/shell-session.ts';
+import { markUnfetched } from '../../../../src/sync/unfetched.ts';
 import { type LocalSync, useLocalSync } from '../../../fixtures/local-sync.ts';
 import {
   accept,
@@ -123,5 +124,23 @@ test(
     await expect(sync.request({ wrapShell })).rejects.toThrow('lost');
     await expect(sync.request()).rejects.toThrow('earlier results had a conflict');
     expect(sync.shell('cat a')).toBe('2');
+  },
+);
+
+test(
+  'unfetched results are named only in their own project, and only on another node',
+  options,
+  async () => {
+    const sync = createProject('git init -q ../other');
+    const warnings = (): string[] => takeMessages(sync).match(/may have left on \w+/g) ?? [];
+    await markUnfetched(await sync.request(), 'one');
+    await sync.run(':', { node: 'two', directory: `${sync.home}/other` });
+    expect(warnings()).toEqual([]);
+    await sync.run(':', { node: 'two' });
+    expect(warnings()).toEqual(['may have left on one']);
+
+    await markUnfetched(await sync.request(), 'one');
+    await sync.run(':');
+    expect(warnings()).toEqual([]);
   },
 );

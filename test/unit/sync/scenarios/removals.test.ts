@@ -1,5 +1,6 @@
 /** Tests `dsh --sync` without a network: which files a removal moves to the trash. */
 import { describe, expect, test } from 'vitest';
+import type { ShellSession } from '../../../../src/sync/shell-session.ts';
 import { useLocalSync } from '../../../fixtures/local-sync.ts';
 import {
   accept,
@@ -46,6 +47,23 @@ describe('removals', options, () => {
     expect(sync.shell('cat d/* | xargs')).toBe('old old');
     await accept(sync);
     expect(await sync.run('grep . d/* /dev/null')).toBe('d/db:new');
+  });
+
+  test('that wait for a file which is being written still count afterward', async () => {
+    const sync = createProject('echo old | tee db >db-wal');
+    const prepared = await sync.request();
+    sync.shell('rm db-wal; echo part >db', prepared.directory);
+    const wrapShell = (shell: ShellSession): ShellSession => ({
+      ...shell,
+      run(script) {
+        // The check after the download finds that the file has grown.
+        if (script.startsWith('describe ')) sync.shell('echo rest >>db', prepared.directory);
+        return shell.run(script);
+      },
+    });
+    await sync.request({ prepared, wrapShell });
+    expect(sync.shell('cat db db-wal | xargs')).toBe('old old');
+    expect([await sync.run('ls'), sync.shell('cat * | xargs')]).toEqual(['db', 'part rest']);
   });
 
   test('a wipe during a command removes nothing, and is a failure', async () => {
