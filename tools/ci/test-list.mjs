@@ -234,8 +234,10 @@ export const guides = {
   sync: {
     'e2e/sync/rules': ALL,
     'e2e/sync/writers': ['a descriptor'],
+    'unit/project/local-files': ALL,
     'unit/sync/decisions': ALL,
     'unit/sync/local-run': ALL,
+    'unit/sync/scenarios/clean': ALL,
     'unit/sync/scenarios/conflicts': ALL,
     'unit/sync/scenarios/includes': ALL,
     'unit/sync/scenarios/removals': ALL,

@@ -284,3 +284,23 @@ test('a file that is truncated during its download is deferred, with its journal
     other: '5',
   });
 });
+
+test('any other read error fails the fetch', { tags: ['rsync'] }, async () => {
+  const world = new World([]);
+  fs.writeFileSync(`${world.job}/a`, 'new');
+  const readError = 'Input/output error (5)';
+  expect(await world.fetch(world.results, { shrunkName: 'a', readError })).toBe('failed');
+});
+
+test('an edited result outlives its removal, and a deleted one returns', {
+  tags: ['rsync'],
+}, async () => {
+  const world = new World([]);
+  for (const name of ['edited', 'deleted']) fs.writeFileSync(`${world.job}/${name}`, 'old');
+  await world.fetch(world.results);
+
+  fs.writeFileSync(`${world.results}/edited`, 'mine');
+  for (const path of [`${world.job}/edited`, `${world.results}/deleted`]) fs.rmSync(path);
+  expect(await world.fetch(world.results)).toBe('complete');
+  expect(Object.fromEntries(readFiles(world.results))).toEqual({ edited: '4', deleted: '3' });
+});

@@ -29,6 +29,21 @@ describe('times', options, () => {
     expect(await sync.run('ls -dt b d | xargs')).toBe('b d');
   });
 
+  test('an edit during a command stays newer on other nodes after the next one', async () => {
+    const sync = createProject(`${MAKEFILE}; echo 1 | tee i >notes`);
+    await runDuring(sync, 'make', 'echo 2 >i');
+    await runDuring(sync, 'touch log', 'echo 2 >notes');
+    expect(await sync.run('make -s; cat o', { node: 'two' })).toBe('2');
+  });
+
+  test('a file that is touched on the node is touched locally, and no other', async () => {
+    const sync = createProject('touch a; sleep 0.02; touch b');
+    const before = sync.shell('stat -c %i a; stat -c "%y %z" b');
+    await sync.run('touch a; ln b c; rm c');
+    expect(sync.shell('ls -t | xargs')).toBe('a b');
+    expect(sync.shell('stat -c %i a; stat -c "%y %z" b')).toBe(before);
+  });
+
   test.for(['two', 'new'])('that edit is also newer on the node %s', async (node) => {
     const sync = createProject(`${MAKEFILE}; echo 1 >i`);
     await sync.run(':', { node: 'two' });
