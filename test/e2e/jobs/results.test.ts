@@ -133,7 +133,7 @@ describe('the results of a handed-over job', {
       list='find -name .git -prune -o -print'; model=$(echo dsh-results/*/model)
       dshctl logs -f $(dsh --detach=h2 $list); dsh --sync -H h2 $list
       dshctl logs -f $(dsh --detach=h2 --include $model cat $model); dsh --sync -H h2 --include $model cat $model
-      dsh --sync -H h2 --sh "echo b >$model; touch dsh-results/new"; cat $model; ls dsh-results | wc -l`;
+      dshctl uninclude $model >&2; dsh --sync -H h2 --sh "echo b >$model; touch dsh-results/new"; cat $model; ls dsh-results | wc -l`;
     expect(await check(PROJECT + script)).toBe('.\n.\na\na\na\n1');
   });
 });
