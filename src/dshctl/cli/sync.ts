@@ -16,8 +16,8 @@ export function defineAccept(program: Command): void {
     .addHelpText(
       'after',
       formatExamples([
-        "Prefer the node's checkpoint to a local one",
-        'dshctl accept ~/.local/state/dsh/conflicts/gpt-2027-01-05-Xk3dQe',
+        "Take the node's results, from the directory of conflicts",
+        'dshctl accept gpt-2027-01-05-Xk3dQe',
       ]),
     )
     .action(async (directory) => {

@@ -1,6 +1,9 @@
 /** Tests which variables a handed-over job gets from its caller and from the node's login. */
 import { expect, test } from 'vitest';
 import { buildEnvironment } from '../../../../src/handover/node/job-environment.ts';
+import { useBuiltInstallation } from '../../../fixtures/addon.ts';
+
+useBuiltInstallation();
 
 test.each([
   ['A=node', 'B=caller', false, 'A', 'node'],

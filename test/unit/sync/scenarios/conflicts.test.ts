@@ -144,3 +144,18 @@ test(
     expect(warnings()).toEqual([]);
   },
 );
+
+test('the next command names the conflicts of all nodes', options, async () => {
+  const sync = createProject();
+  const commands = [];
+  for (const node of ['one', 'two']) {
+    commands.push({ node, prepared: await sync.request({ node }) });
+  }
+  sync.shell('echo mine >a');
+  for (const command of commands) {
+    sync.shell('echo theirs >a', command.prepared.directory);
+    await sync.request(command);
+  }
+  await sync.run(':');
+  expect(takeMessages(sync).match(/using your local files/g)).toHaveLength(2);
+});
