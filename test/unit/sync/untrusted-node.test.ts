@@ -139,11 +139,13 @@ test("dsh's git runs no program of the project", options, async () => {
 });
 
 test('a listing that leads through a link is not believed', options, async () => {
-  const sync = createProject('mkdir e; echo 1 >e/a; git add e');
+  // find does not follow a link that it is given, but does follow one on the way there.
+  const sync = createProject('mkdir -p e/s; echo 1 >e/s/a; git add e');
   await sync.run('mv e f; ln -s f e');
-  expect([sync.shell('readlink e; cat f/a'), sync.failures]).toEqual(['f\n1', []]);
-  sync.shell('rm e; mkdir e; echo 2 >e/a');
-  expect(await sync.run('cat e/a f/a | xargs')).toBe('2 1');
+  expect(sync.failures).toEqual([]);
+  expect(sync.shell('readlink e; cat f/s/a')).toBe('f\n1');
+  sync.shell('rm e; mkdir -p e/s; echo 2 >e/s/a');
+  expect(await sync.run('cat e/s/a f/s/a | xargs')).toBe('2 1');
 });
 
 describe('the limits count what arrives', options, () => {
