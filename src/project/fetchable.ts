@@ -38,7 +38,7 @@ export function isTooLong(name: string): boolean {
   return Buffer.byteLength(name) > NAME_BYTES_MAX;
 }
 
-/** Like `explainSkip`, but only for the destination of a link. */
+/** Returns why a link's destination keeps it from being fetched, if it does. */
 export function findLinkProblem(remoteRoot: string, entry: Entry): string | undefined {
   const { kind, version } = entry;
   if (kind !== 'link') return undefined;

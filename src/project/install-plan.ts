@@ -105,7 +105,7 @@ function withholdChange(listings: Listings, entry: Entry): InstallStep | undefin
   return listings.deferredNames.has(entry.name) ? { entry, action: 'defer' } : undefined;
 }
 
-/** Like `withholdChange`, for a removal. */
+/** Returns the step for a removal that is refused or deferred. */
 function withholdRemoval(listings: Listings, name: string): InstallStep | undefined {
   const entry = listings.local.entries.get(name);
   if (!entry) return undefined;
@@ -195,7 +195,7 @@ export function selectEntries(
   return steps.filter((step) => step.action === action).map(({ entry }) => entry);
 }
 
-/** Like `selectEntries`, but returns their names. */
+/** Returns the names of the steps that have an action. */
 export function selectNames(
   steps: readonly InstallStep[],
   action: InstallStep['action'],

@@ -67,7 +67,7 @@ export function readEntry(root: string, name: string): Entry | undefined {
   return { name, kind: 'file', size, version: `${size} ${mtimeMs} ${ctimeMs}` };
 }
 
-/** Like `readEntry`, but also returns undefined if the name leads through a link or a file. */
+/** Describes a file without following any link. Returns undefined if no directories lead to it. */
 export function readReachableEntry(root: string, name: string): Entry | undefined {
   const isDirectory = (each: string): boolean => readEntry(root, each)?.kind === 'directory';
   return listAncestors(name).every(isDirectory) ? readEntry(root, name) : undefined;

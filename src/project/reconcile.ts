@@ -124,8 +124,8 @@ function chooseDirection(base: Base, comparison: Comparison): Direction {
   const rejection = findRejection(base, name, remote);
   if (rejection) {
     // A new file that was refused or skipped stays, because later commands may need it.
-    const isWanted = !local && baseDigest === undefined && rejection.reason !== 'conflict';
-    return isWanted ? 'none' : 'upload';
+    const staysRemote = !local && baseDigest === undefined && rejection.reason !== 'conflict';
+    return staysRemote ? 'none' : 'upload';
   }
 
   if (localDigest === remoteDigest) return chooseMetadataDirection(base, comparison);

@@ -124,7 +124,7 @@ export function readLocalDigest(root: string, name: string): string | undefined 
   return entry && orUndefined(() => readDigest(root, entry), ignoreInaccessible);
 }
 
-/** Like `readEntry`, but also returns undefined for a name that cannot be read. */
+/** Describes a local file, or returns undefined if it is missing or cannot be read. */
 export function readLocalEntry(root: string, name: string): Entry | undefined {
   return orUndefined(() => readEntry(root, name));
 }

@@ -29,7 +29,7 @@ export async function recoverRecord(comparison: Comparison): Promise<void> {
   expireRejections(comparison);
   forgetWipedFiles(comparison);
   forgetDeletedOpenFiles(comparison);
-  forgetDeletedResults(comparison);
+  forgetDeletedIncludedFiles(comparison);
   record.everIncludedNames = [...new Set([...record.everIncludedNames, ...local.includedNames])];
   recordForcedFiles(comparison);
 }
@@ -80,12 +80,16 @@ function forgetDeletedOpenFiles({ record, local, remote }: Comparison): void {
 }
 
 /** Forgets what the user deleted while a path was not included, so that including it fetches those files. */
-function forgetDeletedResults(comparison: Comparison): void {
+function forgetDeletedIncludedFiles(comparison: Comparison): void {
   const { workspace, record, local, remote, includes, report } = comparison;
-  const addedNames = selectRefetched(includes, record.includes, workspace.peer.host.destination);
+  const refetchedNames = selectRefetched(
+    includes,
+    record.includes,
+    workspace.peer.host.destination,
+  );
   const deleted = [...remote.entries.values()].filter(
     ({ name }) =>
-      isIncluded(addedNames, name) &&
+      isIncluded(refetchedNames, name) &&
       record.base.common.has(name) &&
       !readLocalEntry(local.root, name),
   );

@@ -117,7 +117,7 @@ async function describeMore(
   return { fields: earlier.fields.concat(fields), writers: earlier.writers.concat(writers) };
 }
 
-/** Nothing in such a directory is ever copied. */
+/** Returns whether a directory can have files that are copied. */
 function mayEnter(name: string): boolean {
   return !isBytecode(name) && !isForbiddenName(name) && !isTooLong(name);
 }
