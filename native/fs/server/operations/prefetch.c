@@ -21,6 +21,11 @@ enum {
 	SLICE_PATHS = 64,
 	/* Hashing reads the local disk, so a prediction that is wrong must not cost more than this. */
 	BUDGET_BYTES = 512 * 1024 * 1024,
+	/*
+	 * Files up to this size do not count, so that a few large libraries cannot crowd out hundreds of modules,
+	 * each of which saves a round trip. The number of paths in a profile bounds them.
+	 */
+	SMALL_FILE_BYTES_MAX = 2 * BLOCK_BYTES,
 };
 
 /* An item in a filesystem's `prefetch_queue`. Only the used part of `path` is stored. */
@@ -70,14 +75,14 @@ static bool dequeue(struct filesystem *fs, struct prefetch_item *item)
 
 static void prefetch_file(struct filesystem *fs, struct inode *inode)
 {
-	uint64_t size = inode->status.stx_size;
+	uint64_t cost_bytes = inode->status.stx_size > SMALL_FILE_BYTES_MAX ? inode->status.stx_size : 0;
 	if (inode->remote.is_read || inode->prefetch.is_prefetched ||
-	    size > BUDGET_BYTES - fs->prefetch->bytes)
+	    cost_bytes > BUDGET_BYTES - fs->prefetch->bytes)
 		return;
 	if (inode->watch.id < 0 && !has_spare_watches(fs->server->watch_budget))
 		return;
 	inode->prefetch.is_prefetched = true;
-	fs->prefetch->bytes += size;
+	fs->prefetch->bytes += cost_bytes;
 	push_file(fs, inode);
 }
 

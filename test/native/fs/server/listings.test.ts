@@ -7,6 +7,7 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
+  truncateSync,
   writeFileSync,
 } from 'node:fs';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
@@ -127,4 +128,19 @@ test('prefetching skips protected and owner-only files', async () => {
   }
   await eventually(() => expect(wasSent(notificationCodes.hashes, 'ordinary')).toBe(true));
   expect(received.filter(({ code }) => code === notificationCodes.hashes)).toHaveLength(1);
+});
+
+test('small files are prefetched after large ones have used up the budget', {
+  tags: ['slow'],
+}, async () => {
+  const { home, node } = attacker;
+  const sizes = { library: 512 << 20, 'second-library': 1 << 20, module: 200_000 };
+  for (const [name, size] of Object.entries(sizes)) {
+    writeFileSync(`${home}/${name}`, '', { mode: 0o644 });
+    truncateSync(`${home}/${name}`, size);
+  }
+  for (const name of Object.keys(sizes)) {
+    void node.sendControlCommand(`prefetch caller ${home}/${name}`);
+  }
+  await eventually(() => expect(wasSent(notificationCodes.hashes, '/module')).toBe(true));
 });
