@@ -15,9 +15,11 @@ const setup = `mount -t tmpfs -o size=1G,nr_inodes=200,mode=755 none .; cd $PWD
 ${readFileSync(`${import.meta.dirname}/../fixtures/race_create.py`, 'utf8')}
 END`;
 
-function race(flag: string, local: string): string {
-  return `python3 -IS $PWD/race.py ${flag} '${local}' $on`;
+function race(action: string, local: string): string {
+  return `python3 -IS $PWD/race.py ${action} '${local}' $on`;
 }
+
+const burst = 'mkdir d; cd d; for i in $(seq 60); do echo $i >$i; done; rm 1?';
 
 const scenarios: readonly Scenario[] = [
   {
@@ -29,6 +31,32 @@ const scenarios: readonly Scenario[] = [
     title: 'O_APPEND adds to the file that a local process has just created',
     script: `${race('O_APPEND', 'echo local >d/new')}; cat d/new`,
     expected: 'status 0\nlocal\nremote\n',
+  },
+  {
+    title: 'unlink fails for a name that a local process has just removed',
+    script: race('unlink', 'rm d/0'),
+    expected: 'ENOENT\nstatus 0\n',
+  },
+  {
+    title: 'a file is complete when close returns, also after a burst of changes',
+    script: race('close', ':'),
+    expected: 'remote\nstatus 0\n',
+  },
+  {
+    title: 'output follows a burst of changes',
+    script: `$on sh -c '${burst}; echo; sleep 1' | { read; cat d/* | wc -l; cat; }`,
+    expected: '50\n',
+  },
+  {
+    title: 'the exit follows a burst of changes',
+    script: `$on sh -c '${burst}'; cat d/* | wc -l`,
+    expected: '50\n',
+  },
+  {
+    title: 'stat is exact after a burst of changes',
+    script: `status='stat -c "%i %h %s %a %y %z" . 60'; seen=$($on sh -c '${burst}; '"$status")
+      cd d; diff - <(eval "$status") <<<"$seen" && echo same`,
+    expected: 'same\n',
   },
   {
     title: 'open follows a symbolic link that has just appeared',
