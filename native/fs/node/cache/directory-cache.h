@@ -12,6 +12,7 @@
 #ifndef DSH_DIRECTORY_CACHE_H
 #define DSH_DIRECTORY_CACHE_H
 
+#include "inode-cache.h"
 #include "node/kernel/connections.h"
 #include "node/requests/command-lookup.h"
 #include "node/requests/server-link.h"
@@ -27,6 +28,8 @@ struct cached_entry {
 		ENTRY_READY,
 		/* The name exists, but only the file server can resolve it again. */
 		ENTRY_PRESENT,
+		/* The file server has resolved it to a directory, and that response may be repeated (repeated-lookups.h). */
+		ENTRY_RESOLVED,
 		/* The name or its file has changed since the listing. */
 		ENTRY_STALE,
 	} state;
@@ -58,12 +61,15 @@ struct directory_cache {
 	const struct connections *connections;
 	struct server_link *server;
 	const struct command_lookup *commands;
+	struct inode_cache *inodes;
 	/* The struct listing for each directory's nodeid and `system_bit`. */
 	struct map listings;
 	/* The entry in the state ENTRY_READY for each nodeid and `system_bit`. */
 	struct map ready_entries;
 	/* The string in each symlink, keyed by nodeid. A symlink never changes. */
 	struct map link_targets;
+	/* The lookup counts of the directories that resolved entries lead to, keyed by nodeid. */
+	struct map repeated_directories;
 };
 
 /* Returns a directory's listing, which is incomplete if it is new. */

@@ -6,6 +6,7 @@
 #include "memory.h"
 #include "node/kernel/fuse-device.h"
 #include "node/kernel/fuse-messages.h"
+#include "repeated-lookups.h"
 
 enum {
 	/* A large directory is requested again after this many lookups, and whenever their number has doubled. */
@@ -48,6 +49,8 @@ static struct fuse_out_header *try_lookup(struct directory_cache *cache, const s
 	const char *name = (const char *)(request + 1);
 	struct cached_entry *entry = find_entry(listing, name);
 	struct lookup_response response = {.header = make_response_header(request, 0, sizeof response.entry)};
+	if (entry != NULL && repeat_lookup(cache, entry, &response.entry))
+		return copy_bytes(&response, sizeof response);
 	if (entry != NULL && entry->state == ENTRY_READY) {
 		response.entry = take_entry(cache, listing, entry);
 	} else if (!is_absent(listing, name)) {

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
+#include "node/cache/repeated-lookups.h"
 #include "node/requests/server-link.h"
 #include "node/writes/write-behind.h"
 #include "responses.h"
@@ -21,15 +22,25 @@ void forget_cached_inode(struct remote_fs *fs, uint64_t nodeid, bool is_system_m
 	free(map_remove(&fs->submounts.paths, nodeid));
 }
 
-static void handle_forget(struct remote_fs *fs, const struct fuse_in_header *header)
+/* Applies one entry of a FORGET. Returns the count to forward in place of `nlookup`. */
+static uint64_t forget_one(struct remote_fs *fs, const struct fuse_in_header *header, uint64_t nodeid,
+                           uint64_t nlookup)
 {
-	const struct fuse_batch_forget_in *in = (const void *)(header + 1);
-	const struct fuse_forget_one *each = (const void *)(in + 1);
-	if (header->opcode == FUSE_FORGET)
-		forget_cached_inode(fs, header->nodeid, is_system_mount(header));
-	else
-		for (uint32_t i = 0; i < in->count; i += 1)
-			forget_cached_inode(fs, each[i].nodeid, is_system_mount(header));
+	forget_cached_inode(fs, nodeid, is_system_mount(header));
+	return is_system_mount(header) ? nlookup : forget_lookups(&fs->directories, nodeid, nlookup);
+}
+
+static void handle_forget(struct remote_fs *fs, struct fuse_in_header *header)
+{
+	if (header->opcode == FUSE_FORGET) {
+		struct fuse_forget_in *in = (void *)(header + 1);
+		in->nlookup = forget_one(fs, header, header->nodeid, in->nlookup);
+		return;
+	}
+	struct fuse_batch_forget_in *batch = (void *)(header + 1);
+	struct fuse_forget_one *each = (void *)(batch + 1);
+	for (uint32_t i = 0; i < batch->count; i += 1)
+		each[i].nlookup = forget_one(fs, header, each[i].nodeid, each[i].nlookup);
 }
 
 static struct handle *add_handle(struct remote_fs *fs, uint64_t id, const struct fuse_in_header *header)

@@ -13,6 +13,7 @@
 
 #include "clock.h"
 #include "memory.h"
+#include "node/cache/repeated-lookups.h"
 #include "node/kernel/foreign-inodes.h"
 #include "node/kernel/fuse-device.h"
 #include "node/namespace/submounts.h"
@@ -41,12 +42,14 @@ static bool defer_until_invalidated(struct remote_fs *fs, const struct fuse_in_h
 	return notifier != NULL;
 }
 
-static void forget_entry(struct remote_fs *fs, const struct fuse_entry_out *entry)
+static void forget_entry(struct remote_fs *fs, const struct fuse_in_header *request,
+                         const struct fuse_entry_out *entry)
 {
 	if (entry->nodeid == 0)
 		return;
 	drop_pushed_attributes(&fs->inodes, entry->nodeid);
-	send_forget(&fs->server, entry->nodeid);
+	if (is_system_mount(request) || forget_lookups(&fs->directories, entry->nodeid, 1) > 0)
+		send_forget(&fs->server, entry->nodeid);
 }
 
 static void release_handle(struct remote_fs *fs, uint64_t nodeid, uint64_t id)
@@ -67,10 +70,10 @@ void release_late_response(struct remote_fs *fs, const struct fuse_in_header *re
 		release_handle(fs, request->nodeid, request->unique);
 	} else if (returns_entry(request->opcode) && length >= sizeof *entry) {
 		release_handle(fs, entry->nodeid, request->unique);
-		forget_entry(fs, entry);
+		forget_entry(fs, request, entry);
 	} else if (request->opcode == FUSE_READDIRPLUS) {
 		for (struct fuse_direntplus *each = NULL; (each = next_dirent(body, length, each)) != NULL;)
-			forget_entry(fs, &each->entry_out);
+			forget_entry(fs, request, &each->entry_out);
 	}
 }
 

@@ -13,6 +13,7 @@
 #include "kernel-requests.h"
 #include "memory.h"
 #include "node/cache/block-reads.h"
+#include "node/cache/repeated-lookups.h"
 #include "node/kernel/invalidations.h"
 #include "node/namespace/mount-namespace.h"
 #include "node/namespace/namespace-usage.h"
@@ -143,6 +144,16 @@ static void on_response(struct remote_fs *fs, const struct fuse_out_header *resp
 		forget_manifest(&fs->manifests, manifest->nodeid);
 }
 
+static void on_ordered_response(struct remote_fs *fs, enum barrier_scope scope,
+                                const struct fuse_out_header *response)
+{
+	const struct pending_request *request = map_get(&fs->pending.by_id, response->unique);
+	if (request != NULL)
+		record_lookup(&fs->directories, &request->header, response);
+	handles_record_response(&fs->handles, response);
+	deliver_in_order(fs, scope, response);
+}
+
 static void on_inode_invalidation(struct remote_fs *fs, const struct fuse_out_header *header)
 {
 	struct inode_invalidation message = *(const struct inode_invalidation *)header;
@@ -244,10 +255,10 @@ bool handle_server_message(void *receiver, const struct message *message, const 
 		on_response(fs, body);
 		return true;
 	case MESSAGE_ORDERED_RESPONSE:
+		on_ordered_response(fs, BARRIER_CONTENT, body);
+		return true;
 	case MESSAGE_LOCK_RESPONSE:
-		handles_record_response(&fs->handles, body);
-		deliver_in_order(fs, message->type == MESSAGE_LOCK_RESPONSE ? BARRIER_ALL : BARRIER_CONTENT,
-		                 body);
+		on_ordered_response(fs, BARRIER_ALL, body);
 		return true;
 	case MESSAGE_INVALIDATE:
 		return on_invalidate(fs, body);
