@@ -81,7 +81,8 @@ enum command_tag {
 	COMMAND_TAG_STORAGE_LOCKS = 47,
 	COMMAND_TAG_LOGIN_ENVIRONMENT = 48,
 	COMMAND_TAG_LEFTOVER_WAIT_MS = 49,
-	COMMAND_TAG_COUNT = 50,
+	COMMAND_TAG_SPOOLS_OUTPUT = 50,
+	COMMAND_TAG_COUNT = 51,
 };
 
 static inline void put_command_arguments(struct buffer *to, const char *value) { put_text(to, 1, value); }
@@ -129,6 +130,7 @@ static inline void put_command_has_input_ended(struct buffer *to, bool value) { 
 static inline void put_command_storage_locks(struct buffer *to, const char *value) { put_text(to, 47, value); }
 static inline void put_command_login_environment(struct buffer *to, const char *value) { put_text(to, 48, value); }
 static inline void put_command_leftover_wait_ms(struct buffer *to, uint64_t value) { put_number(to, 49, value); }
+static inline void put_command_spools_output(struct buffer *to, bool value) { if (value) put_number(to, 50, 1); }
 
 /* The fields of `requestFields` in src/core/wire, where they are described. */
 

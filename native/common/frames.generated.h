@@ -20,6 +20,8 @@ enum {
 	STREAM_WINDOW_BYTES = 1048576,
 	FIRST_INHERITED_STREAM = 4,
 	STREAM_MAX = 253,
+	SPOOL_BYTES_MAX = 268435456,
+	HEARTBEAT_MS = 1000,
 	LEASE_SLACK_MS = 2000,
 	SHORT_LEASE_MS = 15000,
 	NICE_OFFSET = 20,
@@ -88,6 +90,8 @@ enum frame_type {
 	FRAME_STOPPING = 56,
 	FRAME_LISTENER = 57,
 	FRAME_WRITE_BARRIER = 58,
+	FRAME_SPOOL_REPORT = 59,
+	FRAME_SUMMARY = 60,
 };
 
 enum failure_reason {
@@ -199,6 +203,11 @@ enum { WRITE_BARRIER_FRAME_BYTES = 12 };
 static inline struct write_barrier_frame decode_write_barrier_frame(const uint8_t *at) { return (struct write_barrier_frame){read_u32(at + 0), read_u64(at + 4)}; }
 static inline void encode_write_barrier_frame(uint8_t *at, struct write_barrier_frame value) { write_u32(at + 0, value.command_id); write_u64(at + 4, value.sequence); }
 
+struct spool_report_frame { uint64_t blocked_ms; uint8_t has_lost_output; };
+enum { SPOOL_REPORT_FRAME_BYTES = 9 };
+static inline struct spool_report_frame decode_spool_report_frame(const uint8_t *at) { return (struct spool_report_frame){read_u64(at + 0), at[8]}; }
+static inline void encode_spool_report_frame(uint8_t *at, struct spool_report_frame value) { write_u64(at + 0, value.blocked_ms); at[8] = value.has_lost_output; }
+
 #define FRAME_PAYLOAD_RULES \
 	[FRAME_HELLO] = {"hello", 8, 8, false}, \
 	[FRAME_REQUEST] = {"request", 0, 8388608, false}, \
@@ -252,6 +261,8 @@ static inline void encode_write_barrier_frame(uint8_t *at, struct write_barrier_
 	[FRAME_RESET] = {"reset", 0, 0, false}, \
 	[FRAME_STOPPING] = {"stopping", 0, 0, false}, \
 	[FRAME_LISTENER] = {"listener", 0, 0, false}, \
-	[FRAME_WRITE_BARRIER] = {"write-barrier", 12, 12, false},
+	[FRAME_WRITE_BARRIER] = {"write-barrier", 12, 12, false}, \
+	[FRAME_SPOOL_REPORT] = {"spool-report", 9, 9, false}, \
+	[FRAME_SUMMARY] = {"summary", 0, 4096, false},
 
 #endif

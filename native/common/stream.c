@@ -22,6 +22,9 @@ enum {
 	BULK_BYTES = 4 * STREAM_WINDOW_BYTES,
 };
 
+/* The payload of DATA, which begins with the stream number. */
+static uint8_t payload[1 + DATA_BYTES_MAX];
+
 void source_init(struct source *source, int descriptor, uint32_t job, uint8_t stream)
 {
 	*source = (struct source){
@@ -37,9 +40,28 @@ bool source_should_poll(const struct source *source)
 	return source->descriptor >= 0 && source->credit_bytes > 0;
 }
 
-bool source_needs_read_without_event(const struct source *source)
+/*
+ * Returns whether to read the source even if poll(2) reports nothing. For the terminal of a command that has exited,
+ * only an empty read shows that all output was read. And source_spool may have consumed the event.
+ */
+static bool needs_read_without_event(const struct source *source)
 {
-	return source->is_reading_final_bytes && source->is_terminal;
+	return (source->is_reading_final_bytes && source->is_terminal) || spool_length(&source->spool) > 0 ||
+	       source->has_new_modes;
+}
+
+int source_watch(const struct source *source, struct watch_list *list)
+{
+	if (!source_should_poll(source))
+		return -1;
+	if (needs_read_without_event(source))
+		list->wait_ms = 0;
+	return watch_add(list, source->descriptor, POLLIN);
+}
+
+bool source_is_ready(const struct source *source, const struct watch_list *list, int index)
+{
+	return index >= 0 && (watch_is_ready(list, index) || needs_read_without_event(source));
 }
 
 static void source_finish(struct source *source, struct link *link)
@@ -51,8 +73,8 @@ static void source_finish(struct source *source, struct link *link)
 		 * In the middle of a line, the EOF character only flushes the line, so a second one is needed
 		 * to end the input.
 		 */
-		const uint8_t payload[] = {source->stream, source->eof_char, source->eof_char};
-		link_send(link, source->job, FRAME_DATA, payload, source->is_mid_line ? 3 : 2);
+		const uint8_t ending[] = {source->stream, source->eof_char, source->eof_char};
+		link_send(link, source->job, FRAME_DATA, ending, source->is_mid_line ? 3 : 2);
 	}
 	source_close(source);
 }
@@ -80,6 +102,22 @@ static ssize_t read_packet(struct source *source, uint8_t *bytes, size_t length)
 	return count > 1 ? count - 1 : STATUS_ONLY;
 }
 
+/* Reads the descriptor. `bytes` must have a spare byte before it. */
+static ssize_t read_descriptor(struct source *source, uint8_t *bytes, size_t length)
+{
+	return source->is_packet_mode ? read_packet(source, bytes, length) : read_some(source, bytes, length);
+}
+
+/* Reads the spool, and releases its file once it is empty. A failure looks like the end of the stream. */
+static ssize_t read_spool(struct source *source, uint8_t *bytes, size_t length)
+{
+	ssize_t count = spool_read(&source->spool, bytes, length);
+	source->has_lost_spool = count < 0;
+	if (spool_length(&source->spool) == 0)
+		spool_free(&source->spool);
+	return MAX(count, 0);
+}
+
 /* Lets the pipe of a bulk stream hold a full frame, which saves wake-ups. Other descriptors are unaffected. */
 static void grow_bulk_pipe(int descriptor, uint64_t earlier_bytes, size_t length)
 {
@@ -93,11 +131,9 @@ void source_read(struct source *source, struct link *link)
 	size_t wanted = MIN(DATA_BYTES_MAX, source->credit_bytes);
 	if (source->is_reading_final_bytes)
 		wanted = MIN(wanted, source->remaining_bytes);
-	/* The payload of DATA begins with the stream number. */
-	static uint8_t payload[1 + DATA_BYTES_MAX];
 	uint8_t *bytes = payload + 1;
-	ssize_t length = source->is_packet_mode ? read_packet(source, bytes, wanted)
-	                                        : read_some(source, bytes, wanted);
+	ssize_t length = spool_length(&source->spool) > 0 ? read_spool(source, bytes, wanted)
+	                                                  : read_descriptor(source, bytes, wanted);
 	if (length == STATUS_ONLY)
 		return;
 	if (length > 0) {
@@ -121,6 +157,20 @@ void source_read(struct source *source, struct link *link)
 		source_close(source);
 }
 
+bool source_has_writer(const struct source *source)
+{
+	return source->descriptor >= 0 && !source->has_spooled_all && !source->is_reading_final_bytes;
+}
+
+void source_spool(struct source *source)
+{
+	ssize_t length = read_descriptor(source, payload + 1, DATA_BYTES_MAX);
+	if (length > 0)
+		spool_append(&source->spool, payload + 1, (size_t)length);
+	/* source_read finds the same end once it has sent the spool. */
+	source->has_spooled_all = length == 0 || (length == -1 && errno != EAGAIN && errno != EINTR);
+}
+
 size_t source_count_buffered(const struct source *source)
 {
 	int available = 0;
@@ -130,7 +180,7 @@ size_t source_count_buffered(const struct source *source)
 	 * nothing has reached the end.
 	 */
 	bool is_known = !source->is_terminal && ioctl(source->descriptor, FIONREAD, &available) == 0;
-	return is_known ? (size_t)available : TERMINAL_BYTES_MAX;
+	return spool_length(&source->spool) + (is_known ? (size_t)available : TERMINAL_BYTES_MAX);
 }
 
 void source_limit_to_buffered(struct source *source)
@@ -148,6 +198,7 @@ void source_close(struct source *source)
 	if (source->is_shared_file)
 		source->descriptor = -1;
 	close_descriptor(&source->descriptor);
+	spool_free(&source->spool);
 }
 
 void sink_init(struct sink *sink, int descriptor, uint32_t job, uint8_t stream)

@@ -3,7 +3,8 @@
  * frames. A sink writes the payload of DATA frames to a descriptor.
  *
  * Flow control is based on credit, the number of bytes that a source may still send. A sink sends CREDIT frames
- * for the bytes that it has written. Neither end buffers more than STREAM_WINDOW_BYTES.
+ * for the bytes that it has written. Neither end buffers more than STREAM_WINDOW_BYTES, unless it is told to
+ * spool.
  */
 #ifndef DSH_STREAM_H
 #define DSH_STREAM_H
@@ -15,6 +16,7 @@
 
 #include "buffer.h"
 #include "link.h"
+#include "spool.h"
 #include "write-barrier.h"
 
 /* Determines how to access a descriptor without blocking. */
@@ -72,6 +74,12 @@ struct source {
 	 */
 	bool is_reading_final_bytes;
 	size_t remaining_bytes;
+	/* What source_spool has read. It is sent before the descriptor is read again. */
+	struct spool spool;
+	/* True if source_spool has reached the end of the stream. */
+	bool has_spooled_all;
+	/* True if the source has closed because its spool could not be read. */
+	bool has_lost_spool;
 };
 
 /* The receiving end of a stream. */
@@ -100,17 +108,20 @@ struct sink {
 void source_init(struct source *source, int descriptor, uint32_t job, uint8_t stream);
 /* Returns whether the source is open and has credit, so that its descriptor should be polled. */
 bool source_should_poll(const struct source *source);
-/*
- * Returns whether to read the source even if poll(2) reports nothing. That is necessary for the terminal of a
- * command that has exited, because only an empty read shows that all output was read.
- */
-bool source_needs_read_without_event(const struct source *source);
+/* Adds the descriptor to `list` if source_should_poll is true. Returns its index in the list, or -1. */
+int source_watch(const struct source *source, struct watch_list *list);
+/* Returns whether to call source_read after poll(2). `index` is the result of source_watch. */
+bool source_is_ready(const struct source *source, const struct watch_list *list, int index);
 /* Reads once and sends at most one frame. At the end of an input stream, sends EOF or the EOF character. */
 void source_read(struct source *source, struct link *link);
-/* Returns an upper bound on the data that the kernel has buffered for the source. It is exact for a pipe. */
+/* Returns whether a process may still write to the source, and could be blocked by it. */
+bool source_has_writer(const struct source *source);
+/* Reads once into the spool, so that the writer need not wait for the peer. Call spool_make_room first. */
+void source_spool(struct source *source);
+/* Returns an upper bound on the data that the spool and the kernel hold for the source. It is exact for a pipe. */
 size_t source_count_buffered(const struct source *source);
 /*
- * Makes the source send only the data that the kernel has already buffered, and then close. Call it when the
+ * Makes the source send only the data that is already buffered, and then close. Call it when the
  * command has exited.
  */
 void source_limit_to_buffered(struct source *source);

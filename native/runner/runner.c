@@ -34,6 +34,8 @@ struct runner {
 	size_t first_job_index;
 	struct watch_list list;
 	struct heartbeats heartbeats;
+	/* When the agent's latest frame arrived. */
+	int64_t last_frame_ms;
 	/* How long the runner waits for the agent once it has no jobs, or 0 for no limit. */
 	uint64_t lease_ms;
 	/* By how much that lease may still be extended, and the slot that an extension holds, or -1. */
@@ -103,6 +105,7 @@ static bool on_frame(struct runner *runner, const struct frame *frame)
 {
 	struct job *job = find_job(runner, frame->job);
 	uint32_t version;
+	runner->last_frame_ms = now_ms();
 	switch (frame->type) {
 	case FRAME_HELLO:
 		version = decode_hello_frame(frame->payload).version;
@@ -261,8 +264,11 @@ static int wait_for_events(struct runner *runner)
 	watch_add(list, runner->signals, POLLIN);
 	watch_add(list, runner->logind.input, POLLIN);
 	int input_watch_index = link_is_full(link) ? -1 : watch_add(list, link->input, POLLIN);
-	for (size_t i = 0; i < runner->job_count; i += 1)
+	int64_t silence_ms = now_ms() - runner->last_frame_ms;
+	for (size_t i = 0; i < runner->job_count; i += 1) {
 		job_watch(runner->jobs[i], list, link);
+		spooling_watch(runner->jobs[i], list, link, silence_ms);
+	}
 	while (poll(list->entries, list->count, list->wait_ms) < 0 && errno == EINTR)
 		continue;
 	return input_watch_index;

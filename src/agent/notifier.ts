@@ -5,6 +5,6 @@ export interface Notifier {
   notify(message: string): void;
   /** Shows `message`, unless it is undefined, at most once per topic and terminal session. */
   notifyOnce(topic: string, message: string | undefined): void;
-  /** Shows `message` for each command, but only for the first command of a build. */
-  notifyOncePerBuild(message: string): void;
+  /** Shows `message` for each command, but only for the first command of a build that has this topic. */
+  notifyOncePerBuild(message: string, topic?: string): void;
 }

@@ -32,7 +32,7 @@ export interface CommandOptions {
   readonly retry?: number | undefined;
   /** `--terminal`: always allocate a terminal. False means `--no-terminal`: never allocate a terminal. */
   readonly terminal?: boolean | undefined;
-  /** `--verbose`: print the chosen node; -vv also prints why. */
+  /** `--verbose`: print the node and its traffic; -vv explains the choice. */
   readonly verbose?: boolean | undefined;
   /** `--quiet`: print errors, but no notices. */
   readonly quiet?: boolean | undefined;

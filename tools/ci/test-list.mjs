@@ -40,6 +40,7 @@ export const guarantees = {
   'Its writes are in your files': {
     [SCENARIOS]: [
       'a program gets the error of close',
+      'a file is complete when close returns',
       'fsync of a file reaches the disk',
       'no message overtakes a write',
       'output waits for a write to a frozen disk',
@@ -49,6 +50,8 @@ export const guarantees = {
   'Names and locks are granted once.': {
     [SCENARIOS]: [
       'O_EXCL does not grant a name twice',
+      'unlink fails for a name that a local process has just removed',
+      'repeated-lookups > a directory is a lock between two machines',
       'can race to create the same files',
       'directory-locks > a remote lock excludes the caller',
     ],
@@ -214,8 +217,17 @@ export const guides = {
   },
   outages: {
     [OUTAGES]: ['commands survive a series of short outages', 'an expired lease ends the command'],
+    'e2e/sync/overnight': ['a detached job finishes'],
+    'native/runner/job/spooling': ALL,
   },
   'slow-links': {
+    [SCENARIOS]: [
+      'names the remedy for many changes',
+      '-v ends with the round trips',
+      'mkdir -p of an absolute path',
+      'mkdir succeeds after',
+    ],
+    'native/fs/server/listings': ['small files are prefetched'],
     'e2e/filesystem/node-storage': ['is created on first use', 'is deleted only by name'],
     [OUTAGES]: ['files cross a slow link compressed', 'a reconnection stays uncompressed'],
     'e2e/filesystem/content-cache': ['avoids a second transfer', 'corrupted or forged entries'],

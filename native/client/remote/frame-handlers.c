@@ -175,6 +175,10 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 		snprintf(relay->progress->local_reason, sizeof relay->progress->local_reason, "%.*s",
 		         (int)frame->length, (const char *)frame->payload);
 		return true;
+	case FRAME_SUMMARY:
+		snprintf(relay->summary, sizeof relay->summary, "%.*s", (int)frame->length,
+		         (const char *)frame->payload);
+		return true;
 	case FRAME_USAGE:
 		report_usage(relay->progress, decode_usage_frame(frame->payload).cpu_ms,
 		             decode_usage_frame(frame->payload).peak_memory_bytes);

@@ -92,6 +92,14 @@ static void finish_input(struct relay *relay)
 		print_diagnostic("standard input: %s; see dsh(1)", warning);
 }
 
+/* Prints the last line of -v. Unless `may_block` is true, a reader that has stopped does not get it. */
+static void print_summary(const struct relay *relay, bool may_block)
+{
+	struct pollfd output = {.fd = STDERR_FILENO, .events = POLLOUT};
+	if (relay->summary[0] != '\0' && (may_block || poll(&output, 1, 0) > 0))
+		print_diagnostic("%s", relay->summary);
+}
+
 enum relay_result relay_command(struct relay *relay, struct outcome *outcome)
 {
 	enum link_state state = LINK_OPEN;
@@ -125,6 +133,7 @@ enum relay_result relay_command(struct relay *relay, struct outcome *outcome)
 	signals_unblock(relay->signals);
 	bool waits_forever = !relay->is_agent_unresponsive && !was_killed_on_request(relay, outcome);
 	streams_flush(&relay->streams, &relay->link, waits_forever);
+	print_summary(relay, waits_forever);
 	/*
 	 * dsh failed to read the command's input or to write its output, for example because the disk was full.
 	 */

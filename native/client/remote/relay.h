@@ -83,6 +83,8 @@ struct relay {
 	bool has_exited;
 	/* Where the command left the offset of a regular file on stdin. */
 	struct input_result input_result;
+	/* The message of SUMMARY, or empty. */
+	char summary[MESSAGE_BYTES_MAX + 1];
 	/* Encoded reports of the files that the command changed (see file-report.h). */
 	struct buffer changes;
 };

@@ -57,6 +57,7 @@ enum message_type {
 	 * - The empty string: only waits for the earlier notifications.
 	 * - `prune`: evicts all dentries that no process uses.
 	 * - `unused`: fails with EBUSY while a process uses the mount namespace.
+	 * - `report-waits COMMAND`: first sends that command's MESSAGE_WAITS.
 	 */
 	MESSAGE_CONTROL,
 	/*
@@ -120,6 +121,8 @@ enum message_type {
 	MESSAGE_BLOCK,
 	/* struct file_event, followed by a path. It follows the invalidations for the same change. */
 	MESSAGE_FILE_EVENT,
+	/* struct command_waits, from the remote node. */
+	MESSAGE_WAITS,
 };
 
 /* The header of a message. `length` is the size of the body in bytes, without padding. */
@@ -300,9 +303,18 @@ struct file_event {
 	struct fuse_entry_out watched;
 };
 
+/* The body of MESSAGE_WAITS: what a command has waited for since the previous such message. */
+struct command_waits {
+	uint32_t command;
+	uint32_t round_trip_count;
+	/* The time for the requests for which is_query is true, and for all others. */
+	uint32_t read_ms;
+	uint32_t change_ms;
+};
+
 /* The protocol's version, size limits and timeouts. */
 enum {
-	FILES_VERSION = 10,
+	FILES_VERSION = 11,
 	/* The largest READ or WRITE, which is the kernel's limit. */
 	DATA_BYTES_MAX = 1024 * 1024,
 	/* The largest message body: the data of a READ or WRITE, plus its headers and diffs (block-diff.h). */

@@ -52,6 +52,7 @@ struct command {
 	char **storage_locks; size_t storage_lock_count;
 	char **login_environment; size_t login_environment_count;
 	uint32_t leftover_wait_ms; bool has_leftover_wait_ms;
+	bool spools_output;
 	/* Owns the strings and arrays. */
 	struct arena arena;
 };
@@ -116,6 +117,7 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	case 47: to->storage_locks[to->storage_lock_count++] = get_field_string(from); break;
 	case 48: to->login_environment[to->login_environment_count++] = get_field_string(from); break;
 	case 49: if (is_number_field(from, 4294967295)) { to->leftover_wait_ms = (uint32_t)read_u64(from->value.bytes); to->has_leftover_wait_ms = true; } break;
+	case 50: if (is_number_field(from, UINT64_MAX)) { to->spools_output = read_u64(from->value.bytes) == 1; } break;
 	}
 }
 

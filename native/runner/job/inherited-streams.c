@@ -181,8 +181,8 @@ void inherited_streams_watch(struct job *job, struct watch_list *list, bool is_p
 		if (self->input_watch_index < 0 && self->probe >= 0 && !self->is_socket &&
 		    self->should_report_close && !self->has_passed_eof)
 			self->input_watch_index = watch_add(list, self->probe, 0);
-		if (!is_paused && source_should_poll(&self->output))
-			self->output_watch_index = watch_add(list, self->output.descriptor, POLLIN);
+		if (!is_paused)
+			self->output_watch_index = source_watch(&self->output, list);
 	}
 }
 
@@ -210,7 +210,8 @@ void inherited_streams_handle_events(struct job *job, const struct watch_list *l
 {
 	for (size_t i = 0; job->command_pid != 0 && i < job->inherited_count; i += 1) {
 		struct inherited_stream *self = &job->inherited[i];
-		if (watch_is_ready(list, self->output_watch_index) && !link_is_congested(link))
+		if (source_is_ready(&self->output, list, self->output_watch_index) &&
+		    !link_is_congested(link))
 			relay_output(job, self, link);
 		if (watch_is_ready(list, self->input_watch_index)) {
 			self->active_ms = self->measure_at_ms = now_ms();

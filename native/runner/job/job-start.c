@@ -24,6 +24,7 @@ static struct job *create_job(uint32_t number, const struct command *command, co
 	job->supervisor.namespace_pid = command->namespace_pid;
 	job->supervisor.min_nice = command->min_nice;
 	job->lease_ms = command->lease_ms;
+	job->spooling = (struct spooling){.is_enabled = command->spools_output, .blocked_since_ms = NEVER};
 	sink_init(&job->input, ends->input, number, 0);
 	job->input_offset = (off_t)command->input_file.offset;
 	job->input_reader = job->flush.socket = -1;

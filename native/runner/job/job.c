@@ -34,6 +34,16 @@ static void send_to_supervisor(const struct job *job, enum supervisor_message_ty
 		shutdown(job->supervisor.socket, SHUT_WR);
 }
 
+size_t job_count_outputs(const struct job *job)
+{
+	return STREAM_COUNT + job->inherited_count;
+}
+
+struct source *job_get_output(struct job *job, size_t index)
+{
+	return index < STREAM_COUNT ? &job->outputs[index] : &job->inherited[index - STREAM_COUNT].output;
+}
+
 static void close_streams(struct job *job)
 {
 	sink_close(&job->input);
@@ -68,6 +78,7 @@ static void send_lost(const struct job *job, struct link *link)
 static void send_final_frame(struct job *job, struct link *link)
 {
 	const struct job_outcome *outcome = &job->outcome;
+	spooling_report(job, link);
 	if (outcome->type == FRAME_LOST || job->loss_cause != NULL)
 		send_lost(job, link);
 	else if (outcome->type == FRAME_TIMED_OUT)
@@ -77,17 +88,11 @@ static void send_final_frame(struct job *job, struct link *link)
 	job_close(job);
 }
 
-/* Returns one of the job's outputs. The standard streams come first, and then the inherited ones. */
-static const struct source *get_output(const struct job *job, size_t index)
-{
-	return index < STREAM_COUNT ? &job->outputs[index] : &job->inherited[index - STREAM_COUNT].output;
-}
-
 /* Returns whether any of the first `count` outputs is open. */
-static bool has_open_output(const struct job *job, size_t count)
+static bool has_open_output(struct job *job, size_t count)
 {
 	for (size_t i = 0; i < count; i += 1)
-		if (get_output(job, i)->descriptor >= 0)
+		if (job_get_output(job, i)->descriptor >= 0)
 			return true;
 	return false;
 }
@@ -101,16 +106,15 @@ static void finish_if_complete(struct job *job, struct link *link)
 {
 	if (job->is_finished || !job->outcome.is_known)
 		return;
-	if (job->is_abandoned ? job->supervisor.socket < 0
-	                      : !has_open_output(job, STREAM_COUNT + job->inherited_count))
+	if (job->is_abandoned ? job->supervisor.socket < 0 : !has_open_output(job, job_count_outputs(job)))
 		send_final_frame(job, link);
 }
 
 /* Returns true if some output is waiting for flow control credit, which also delays the final frame. */
-static bool is_waiting_for_credit(const struct job *job)
+static bool is_waiting_for_credit(struct job *job)
 {
-	for (size_t i = 0; i < STREAM_COUNT + job->inherited_count; i += 1) {
-		const struct source *output = get_output(job, i);
+	for (size_t i = 0; i < job_count_outputs(job); i += 1) {
+		const struct source *output = job_get_output(job, i);
 		if (output->descriptor >= 0 && output->is_reading_final_bytes &&
 		    output->credit_bytes < output->remaining_bytes)
 			return true;
@@ -328,15 +332,6 @@ void job_stop(struct job *job, struct link *link)
 	send_to_supervisor(job, MESSAGE_SIGNAL, CANCEL_SIGNAL, ALL_GROUPS);
 }
 
-static int watch_output(const struct source *output, struct watch_list *list)
-{
-	if (!source_should_poll(output))
-		return -1;
-	if (source_needs_read_without_event(output))
-		list->wait_ms = 0;
-	return watch_add(list, output->descriptor, POLLIN);
-}
-
 void job_watch(struct job *job, struct watch_list *list, const struct link *link)
 {
 	list->wait_ms = min_timeout_ms(list->wait_ms, ms_until(job->started_due_ms));
@@ -354,16 +349,14 @@ void job_watch(struct job *job, struct watch_list *list, const struct link *link
 	inherited_streams_watch(job, list, is_paused);
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		job->output_watch_indexes[stream] =
-			is_paused ? -1 : watch_output(&job->outputs[stream], list);
+			is_paused ? -1 : source_watch(&job->outputs[stream], list);
 }
 
 static void handle_output(struct job *job, int stream, const struct watch_list *list, struct link *link)
 {
 	struct source *output = &job->outputs[stream];
 	int index = job->output_watch_indexes[stream];
-	if (index < 0 || link_is_congested(link))
-		return;
-	if (!watch_is_ready(list, index) && !source_needs_read_without_event(output))
+	if (!source_is_ready(output, list, index) || link_is_congested(link))
 		return;
 	/* A pipe that has merely reached end of file produces no frame, so STARTED need not be sent yet. */
 	if (output->is_terminal || list->entries[index].revents != POLLHUP)
@@ -382,6 +375,7 @@ static void report_closed_output(struct job *job)
 
 void job_handle_events(struct job *job, const struct watch_list *list, struct link *link)
 {
+	spooling_handle_events(job, list);
 	if (watch_is_ready(list, job->input_watch_index))
 		sink_write(&job->input, link);
 	keyboard_handle_events(job, list, link);

@@ -15,6 +15,7 @@
 #include "keyboard.h"
 #include "link.h"
 #include "output-order.h"
+#include "spooling.h"
 #include "stream.h"
 
 /* How the command exited. The outcome is sent to the client after all output has been relayed. */
@@ -83,6 +84,7 @@ struct job {
 	struct source outputs[STREAM_COUNT];
 	struct write_barrier write_barrier;
 	struct output_flush flush;
+	struct spooling spooling;
 	struct keyboard keyboard;
 	struct inherited_stream *inherited;
 	size_t inherited_count;
@@ -92,6 +94,10 @@ struct job {
 	int output_watch_indexes[STREAM_COUNT];
 };
 
+/* Returns the number of the job's outputs, including closed ones. */
+size_t job_count_outputs(const struct job *job);
+/* Returns one of the job's outputs. The standard streams come first, and then the inherited ones. */
+struct source *job_get_output(struct job *job, size_t index);
 /* Handles a frame from the agent. Returns false on a protocol violation. */
 bool job_handle_frame(struct job *job, const struct frame *frame, struct link *link);
 /* Terminates a job whose lease has expired. Its final frame will be LOST. */

@@ -115,18 +115,27 @@ static void send_modes(struct job *job, struct link *link)
 	keyboard->has_keys_request = false;
 }
 
+/* Sends the modes if they have changed, but not before the output that was spooled. Returns true if it has. */
+static bool send_new_modes(struct job *job, struct source *output, struct link *link)
+{
+	if (!output->has_new_modes || spool_length(&output->spool) > 0)
+		return false;
+	output->has_new_modes = false;
+	send_modes(job, link);
+	return true;
+}
+
 void relay_output_and_modes(struct job *job, struct source *output, struct link *link)
 {
 	struct keyboard *keyboard = &job->keyboard;
 	bool lacks_extproc = keyboard->restore_extproc_at_ms != NEVER;
 	/* Relaying output uses up flow control credit, so unchanged credit means that there was no output. */
 	uint64_t previous_credit_bytes = output->credit_bytes;
+	bool has_sent_modes;
 	do {
-		output->has_new_modes = false;
 		source_read(output, link);
-		if (output->has_new_modes)
-			send_modes(job, link);
-	} while (output->has_new_modes);
+		has_sent_modes = send_new_modes(job, output, link);
+	} while (has_sent_modes && source_should_poll(output));
 	if (!output->is_terminal || output->credit_bytes == previous_credit_bytes)
 		return;
 	if (lacks_extproc)

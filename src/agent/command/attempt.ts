@@ -1,15 +1,19 @@
 /** Holds the remote job and the files of one attempt, and turns what happens to them into events. */
+import { parseTraffic } from '../../core/command/traffic.ts';
 import type { CommandEvent } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
-import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import type { Journal } from '../filesystem/session/journal.ts';
 import type { ReservationHandle } from '../placement/daemon-connection.ts';
 import { findFileUsers } from '../recipes/local-processes.ts';
 import { rollBack } from '../recipes/rollback.ts';
+import { succeedsWithin } from '../timeout.ts';
 import type { RemoteJob } from '../transport/channel-jobs.ts';
 import type { Invocation } from './invocation.ts';
 import type { PreparedNode } from './prepare-node.ts';
 import { relayCommand } from './relay-command.ts';
+
+/** An outage may begin after a command has exited, and must not hold back its status for the sake of `-v`. */
+const TRAFFIC_REPORT_TIMEOUT_MS = 3000;
 
 /** An attempt on a prepared node. Most methods perform the `CommandEffect` of their name. */
 export class Attempt {
@@ -33,7 +37,7 @@ export class Attempt {
     this.#invocation = invocation;
     this.#reservation = reservation;
     this.#dispatch = dispatch;
-    this.#hints = watchFiles(invocation, prepared.files, (event) => this.#emit(event));
+    this.#hints = watchFiles(invocation, prepared, (event) => this.#emit(event));
   }
 
   launch(): void {
@@ -56,6 +60,7 @@ export class Attempt {
     if (!this.#job) return false;
     this.#job.send(frame);
     this.#invocation.replay.onSent(frame);
+    if (frame.type === 'data') this.#invocation.traffic.add({ sentBytes: frame.bytes.length });
     return true;
   }
 
@@ -76,8 +81,12 @@ export class Attempt {
     return { type: 'fenced', fence };
   }
 
-  closeFiles(): Promise<CommandEvent> {
-    return this.prepared.files.close!().then(
+  async closeFiles(): Promise<CommandEvent> {
+    const { files, channel } = this.prepared;
+    if (this.#invocation.request.verbosity > 0 && files.reportTraffic && channel.isConnected()) {
+      await succeedsWithin(files.reportTraffic(), TRAFFIC_REPORT_TIMEOUT_MS).catch(() => {});
+    }
+    return files.close!().then(
       () => ({ type: 'closed', hints: this.#hints }),
       (error: Error) => ({ type: 'close-failed', reason: error.message }),
     );
@@ -110,12 +119,17 @@ export class Attempt {
  * notices which matter only if the command fails.
  */
 function watchFiles(
-  { request, reply, notifier }: Invocation,
-  files: CommandFiles,
+  { request, reply, notifier, traffic }: Invocation,
+  { files, placement, channel }: PreparedNode,
   emit: (event: CommandEvent) => void,
 ): readonly string[] {
   const hints: string[] = [];
   files.subscribe?.(({ kind, message, unreadablePath }) => {
+    if (kind === 'traffic') {
+      traffic.add(parseTraffic(message));
+      void traffic.explainDelay(placement.node, channel);
+      return;
+    }
     if (kind === 'failure') emit({ type: 'file-failed' });
     // ssh tries to read its keys even if ssh-agent has them.
     const isProbe = request.environment['SSH_AUTH_SOCK'] && unreadablePath?.includes('/.ssh/');

@@ -2,8 +2,9 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RunnerPlacement } from '../../core/command/placement.ts';
+import { describeTraffic } from '../../core/command/traffic.ts';
 import type { CommandEffect, CommandEvent, Observations } from '../../core/command/transition.ts';
-import type { Frame } from '../../core/wire/frame.ts';
+import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
 import { shutdown } from '../../os/processes/signals.ts';
 import { Attempt } from './attempt.ts';
 import type { Invocation } from './invocation.ts';
@@ -74,6 +75,7 @@ function perform(resources: Resources, effect: Effect): EffectResult {
   const { invocation, claim, attempt } = resources;
   switch (effect.type) {
     case 'reply':
+      if (isFinalFrame(effect.frame)) sendSummary(resources);
       return invocation.reply(effect.frame);
     case 'notify-once':
       return invocation.notifier.notifyOnce(effect.topic, effect.message);
@@ -111,6 +113,13 @@ function perform(resources: Resources, effect: Effect): EffectResult {
     case 'release-slot':
       return claim.releaseSlot();
   }
+}
+
+/** Sends the last line of `-v`, if the command has had a remote node. */
+function sendSummary({ invocation: { request, reply, traffic }, attempt }: Resources): void {
+  const placement = attempt?.prepared.placement;
+  if (request.verbosity === 0 || !placement || placement.isLocal) return;
+  reply({ type: 'summary', message: describeTraffic(placement.node, traffic.total) });
 }
 
 async function prepare(

@@ -13,6 +13,7 @@ import { findBuildPid, isOutputCaptured } from '../recipes/local-processes.ts';
 import { createRecipeOutput, type RecipeOutput } from '../recipes/recipe-output.ts';
 import type { WarmUps } from '../recipes/warm-up.ts';
 import { createReplayBuffer, type ReplayBuffer } from './replay-buffer.ts';
+import { TrafficMeter } from './traffic-meter.ts';
 import type { JobRequest } from '../request.ts';
 import type { PortOwner } from '../sockets/port-owners.ts';
 import type { ChannelPool } from '../transport/channel-pool.ts';
@@ -51,6 +52,7 @@ export interface Invocation {
   reply(frame: Frame): void;
   readonly notifier: Notifier;
   readonly replay: ReplayBuffer;
+  readonly traffic: TrafficMeter;
   /** Present for a recipe command that may be rerun. */
   readonly output: RecipeOutput | undefined;
 }
@@ -66,7 +68,15 @@ export function createInvocation(
   const reply = output?.send ?? sendToClient;
   const notifier = createNotifier(request, reply, services);
   const replay = createReplayBuffer(output !== undefined);
-  return { request, services, reply, notifier, replay, output };
+  return {
+    request,
+    services,
+    reply,
+    notifier,
+    replay,
+    traffic: new TrafficMeter(notifier),
+    output,
+  };
 }
 
 const STDOUT = 1;
@@ -96,10 +106,10 @@ function createNotifier(
     if (isNew) notify(message);
   }
 
-  function notifyOncePerBuild(message: string): void {
+  function notifyOncePerBuild(message: string, topic = message): void {
     if (request.isRecipe || request.isUnderMake) {
       const buildPid = orUndefined(() => findBuildPid(getWatchablePid(request)));
-      notifyOnce(`${buildPid} ${message}`, message);
+      notifyOnce(`${buildPid} ${topic}`, message);
     } else {
       notify(message);
     }

@@ -1,4 +1,5 @@
 /** Sends a command to its runner, and routes the runner's frames to the client or the state machine. */
+import { describeBlockedOutput } from '../../core/command/traffic.ts';
 import type { CommandEvent } from '../../core/command/transition.ts';
 import { formatGpuLock, gpuEnvironment } from '../../core/gpus.ts';
 import { appendLaunchParameters } from '../../core/wire/command.ts';
@@ -59,6 +60,9 @@ export function relayCommand(
       } else if (frame.type === 'started') {
         emit(frame);
         reservation.reportStarted(frame.pid);
+      } else if (frame.type === 'spool-report') {
+        reportSpool(invocation, placement.node, frame);
+        if (frame.hasLostOutput) emit({ type: 'file-failed' });
       } else if (isFinalFrame(frame)) {
         if (frame.type === 'exited') reservation.markExited();
         emit({ type: 'ended', frame });
@@ -92,8 +96,21 @@ function encodeStart(request: JobRequest, { placement, files }: PreparedNode): U
   });
 }
 
+/** Tells the user what a spool could not hide about an outage. */
+function reportSpool(
+  { reply, notifier }: Invocation,
+  node: string,
+  { blockedMs, hasLostOutput }: Extract<Frame, { type: 'spool-report' }>,
+): void {
+  if (blockedMs > 0) notifier.notify(describeBlockedOutput(node, blockedMs));
+  if (hasLostOutput) {
+    const message = `${node}: the command's output is incomplete, because the node could not read back what it had stored during the outage; check its disk`;
+    reply({ type: 'error', message });
+  }
+}
+
 function relayFrame(
-  { request, reply, replay, notifier }: Invocation,
+  { request, reply, replay, notifier, traffic }: Invocation,
   { placement, files }: PreparedNode,
   frame: Frame,
   startSentMs: number,
@@ -101,6 +118,7 @@ function relayFrame(
   const checkClock = (owner: string | undefined, timeMs: number): void =>
     notifier.notifyOnce('clock', checkClockSkew(request.command, owner, timeMs, startSentMs));
   if (streamFrameTypes.has(frame.type)) {
+    if (frame.type === 'data') traffic.add({ receivedBytes: frame.bytes.length });
     replay.onReceived(frame);
     reply(frame);
   } else if (frame.type === 'changed') {

@@ -88,7 +88,12 @@ function createFiles(
 
   running.add(prepared);
   return {
-    launchParameters: { ...launchParameters, directory, storageLocks: [lockPath] },
+    launchParameters: {
+      ...launchParameters,
+      directory,
+      storageLocks: [lockPath],
+      spoolsOutput: true,
+    },
     adaptCommand: (command) => adaptCommand(command, prepared),
     subscribe(listener) {
       onFailure = (message) => listener({ kind: 'failure', message });

@@ -6,7 +6,7 @@
  * to go by the daemon's estimate, since the kernel can only measure a connection that exists.
  */
 import { resolve } from 'node:path';
-import { FAST_RTT_MS } from '../../core/state/round-trips.ts';
+import { FAST_RTT_MS } from '../../core/fast-link.ts';
 import { readProgramOutput } from '../../os/processes/child-process.ts';
 import { isSsh } from '../../ssh/remote-shell.ts';
 import { readUser } from '../../os/user.ts';

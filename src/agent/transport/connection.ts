@@ -2,7 +2,7 @@
  * Keeps a transport connected for as long as any lease on it lasts. `outages.ts` covers the time
  * without a response, and `dormancy.ts` the time without leases.
  */
-import { FAST_RTT_MS } from '../../core/state/round-trips.ts';
+import { FAST_RTT_MS } from '../../core/fast-link.ts';
 import type { Frame } from '../../core/wire/frame.ts';
 import { createDormancy, DORMANT_LEASE_MS } from './dormancy.ts';
 import { HeartbeatMonitor } from './heartbeat.ts';
@@ -125,6 +125,8 @@ function createProbes(
   heartbeat: HeartbeatMonitor,
   isFresh: () => boolean,
 ): Pick<Connection, 'probe' | 'isResponsive' | 'measureRttMs'> {
+  let measurement: Promise<number> | undefined;
+
   function probe(timeoutMs: number): Promise<boolean> {
     send({ type: 'ping' });
     return heartbeat.waitForFrame(timeoutMs);
@@ -136,7 +138,13 @@ function createProbes(
       if (isFresh()) return true;
       return probe(timeoutMs);
     },
-    measureRttMs: () => measureRttMs(send, heartbeat),
+    measureRttMs() {
+      // Two measurements at once would take each other's PONG for their own.
+      measurement ??= measureRttMs(send, heartbeat).finally(() => {
+        measurement = undefined;
+      });
+      return measurement;
+    },
   };
 }
 

@@ -179,7 +179,12 @@ dsh consumes only what the command reads from a pipe, so a loop needs this optio
     )
     .option('-t, --terminal', 'always allocate a terminal')
     .option('-T, --no-terminal', 'never allocate a terminal')
-    .option('-v, --verbose', 'print the chosen node; -vv also prints why')
+    .option(
+      '-v, --verbose',
+      `print the node and its traffic; -vv explains the choice
+
+The last line has the round trips that the command's file operations have waited for on a remote node, and the bytes of its files and streams that were sent and received, before compression.`,
+    )
     .option('-q, --quiet', 'print errors, but no notices');
 }
 

@@ -3,7 +3,7 @@
  * wins, and ties are broken at random. `dshd --policy` selects a built-in policy or a user's
  * module.
  */
-import { FAST_RTT_MS } from '../state/round-trips.ts';
+import { FAST_RTT_MS } from '../fast-link.ts';
 import type { Candidate, Cost, JobResources } from '../placement-policy.ts';
 import type { DaemonPolicy } from '../state/placement-state.ts';
 

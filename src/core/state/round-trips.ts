@@ -11,6 +11,7 @@
  *
  * @see RFC 9616, in which the Babel routing protocol measures RTTs in the same way.
  */
+import { FAST_RTT_MS } from '../fast-link.ts';
 import type { Packet, PacketTimestamps } from '../wire/packet.ts';
 import { TICK_MS } from './report-table.ts';
 
@@ -41,8 +42,6 @@ interface WindowedMinimum {
   previousMs: number;
 }
 
-/** A link with at most this RTT is _fast_. Smaller differences are noise, and placement ignores them. */
-export const FAST_RTT_MS = 3;
 /** Longer samples come from a stalled or restarted daemon. */
 const RTT_MS_MAX = 2000;
 /** A sample counts for one or two periods, so the estimate follows a slower link within 12 s. */

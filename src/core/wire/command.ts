@@ -159,6 +159,8 @@ export const commandFields = {
    * If absent, there is no limit, and none is terminated (`native/runner/supervisor/leftovers.h`).
    */
   leftoverWaitMs: { tag: 49, type: 'number', max: UINT32_MAX },
+  /** Set if the command's output is stored on the node during an outage (`native/runner/job/spooling.h`). */
+  spoolsOutput: { tag: 50, type: 'flag' },
 } as const satisfies FieldTable;
 
 /** Decodes the payload of START. */

@@ -42,6 +42,7 @@
  *                             command must wait for on the node (command-registry.h)
  *   0 prefetch SOURCE PATH    send the node what it needs to open PATH on the `caller` or `system` mount (prefetch.c).
  *                             This command gets no response
+ *   ID report-traffic COMMAND send the command's `traffic` event before responding. This takes a round trip
  *   ID release                no process is left: close their descriptors, and refuse requests until the next `begin`
  *
  * A response is the ID, followed by an error message on failure. ID 0 marks unsolicited lines. The first such
@@ -51,6 +52,9 @@
  *   0 notice COMMAND TEXT     show TEXT to the command's user
  *   0 failure COMMAND TEXT    the same, and the command must not appear to have succeeded
  *   0 advice COMMAND TEXT     a notice that the other commands of a build do not repeat
+ *   0 traffic COMMAND ROUND_TRIPS READ_MS CHANGE_MS SENT_BYTES RECEIVED_BYTES
+ *                             what the command has waited for and transferred since its last such event. One follows
+ *                             about every second of waiting (node/requests/wait-meter.h)
  *   0 denied COMMAND ACTION PATH
  *                             the export policy has denied an access
  *   0 refused COMMAND ACTION PATH
@@ -88,6 +92,7 @@ export const controlNames = [
   'sync',
   'sync-point',
   'prefetch',
+  'report-traffic',
   'release',
 ] as const;
 /** A control command, without its ID. */
@@ -98,6 +103,7 @@ export const eventKinds = [
   'notice',
   'failure',
   'advice',
+  'traffic',
   'denied',
   'refused',
   'open-file',

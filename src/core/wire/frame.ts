@@ -99,6 +99,8 @@ export const LEASE_SLACK_MS = 2 * HEARTBEAT_MS;
 export const DATA_BYTES_MAX = 262_144;
 /** The flow control window: how many bytes of a stream may be sent before a CREDIT is needed. */
 export const STREAM_WINDOW_BYTES = 1_048_576;
+/** How much of each output the runner spools during an outage: three days of a progress bar. */
+export const SPOOL_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
  * Cancels a command when it is sent to its client or supervisor, or in a SIGNAL frame. This is
@@ -285,6 +287,13 @@ export const frameTypes = {
    * the command's writes up to the request with this number (`native/common/write-barrier.h`).
    */
   'write-barrier': { code: 58, fields: { commandId: 4, sequence: 8 } },
+  /**
+   * To the agent, after an outage in which spooling did not suffice (`commandFields.spoolsOutput`): for
+   * how long the command was blocked, and whether some spooled output could not be read back.
+   */
+  'spool-report': { code: 59, fields: { blockedMs: 8, hasLostOutput: 1 } },
+  /** From the agent to the client. Like NOTICE, but printed after all of the command's output. */
+  summary: { code: 60, fields: { message: 'text' } },
 } as const satisfies Record<string, FrameLayout>;
 
 /** The grace period is a fraction of the lease, within these bounds. */

@@ -99,7 +99,10 @@ describe('dsh over ssh', { tags: ['openssh-server', 'openssh-client'] }, () => {
   });
 
   test('prints the chosen node with -v and explains the placement with -vv', async () => {
-    expect(await sh('dsh -v -H h3 true')).toMatchObject({ status: 0, stderr: 'dsh: h3\n' });
+    expect(await sh('dsh -v -H h3 true')).toMatchObject({
+      status: 0,
+      stderr: 'dsh: h3\ndsh: h3: waited for 0 round trips; sent 0B, received 0B\n',
+    });
     const explanation = await sh('dsh -vv -x h1 true');
     expect(explanation.stderr).toMatch(
       /^dsh: job f\d+ placed on h[23]: the best (node to respond so far; |of the nodes that )/m,

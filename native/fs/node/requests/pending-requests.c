@@ -35,7 +35,9 @@ bool add_pending_request(struct pending_requests *pending, const struct fuse_in_
 		header->opcode == FUSE_WRITE ? sizeof(struct fuse_write_in) : header->len - sizeof *header;
 	struct pending_request *request = allocate(1, sizeof *request + length);
 	int delay_ms = is_hopeless && header->opcode == FUSE_FLUSH ? 0 : KILL_CHECK_MS;
-	*request = (struct pending_request){origin, now_ms() + delay_ms, REQUEST_WAITING, *header};
+	int64_t start_ms = now_ms();
+	*request = (struct pending_request){
+		.origin = origin, .check_ms = start_ms + delay_ms, .start_ms = start_ms, .header = *header};
 	memcpy(request->body, header + 1, length);
 	if (pending->by_id.count == 0 || request->check_ms < pending->check_ms)
 		pending->check_ms = request->check_ms;

@@ -23,6 +23,9 @@ struct pending_request {
 	/* When to check next whether to abandon the request. */
 	int64_t check_ms;
 	enum { REQUEST_WAITING, REQUEST_ABANDONED, REQUEST_UNDONE } state;
+	/* Since when it has been pending, and what its process waits for (wait-meter.h). */
+	int64_t start_ms;
+	enum { WAIT_NONE, WAIT_RESPONSE, WAIT_BANDWIDTH } wait;
 	/* The request, without the data of a WRITE. */
 	struct fuse_in_header header;
 	uint8_t body[];

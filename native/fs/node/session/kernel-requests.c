@@ -68,6 +68,10 @@ static void forward_request(struct remote_fs *fs, struct fuse_in_header *header)
 		send_with_lineage(fs, header, &origin, command);
 	else
 		send_or_defer_request(fs, header, command);
+	/* A cached read or an early acknowledgment has ended the request by now. */
+	struct pending_request *request = map_get(&fs->pending.by_id, header->unique);
+	if (request != NULL)
+		request->wait = WAIT_RESPONSE;
 }
 
 static void handle_request(struct remote_fs *fs, struct connection *connection, struct fuse_in_header *header)

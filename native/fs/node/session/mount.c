@@ -33,6 +33,7 @@ static void init_layers(struct remote_fs *fs, bool is_for_recipes)
 		.server.wire = {.input = STDIN_FILENO, .output = STDOUT_FILENO},
 		.commands = {.proc = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC)},
 		.pending = {.commands = &fs->commands},
+		.waits = {.server = &fs->server},
 		.directories = {.connections = &fs->connections,
 	                        .server = &fs->server,
 	                        .commands = &fs->commands,

@@ -52,6 +52,10 @@ static void acknowledge_write(struct remote_fs *fs, const struct fuse_in_header 
 {
 	struct fuse_write_out written = {.size = ((const struct fuse_write_in *)(header + 1))->size};
 	fs->write_sequences->slots[(header->pid & ~DAEMON_BIT) % WRITE_SLOT_COUNT] = fs->server.request_count;
+	/* A deferred write has waited for its turn on the link, but for no response. */
+	struct pending_request *request = map_get(&fs->pending.by_id, header->unique);
+	if (request != NULL && request->wait == WAIT_RESPONSE)
+		request->wait = WAIT_BANDWIDTH;
 	kernel_respond(fs, header, 0, &written, sizeof written);
 }
 

@@ -10,6 +10,7 @@
 #include "node/namespace/submounts.h"
 #include "node/requests/file-handles.h"
 #include "node/requests/output-flushes.h"
+#include "node/requests/wait-meter.h"
 #include "node/writes/twins.h"
 #include "node/writes/write-batch.h"
 #include "node/writes/written-files.h"
@@ -27,6 +28,7 @@ struct remote_fs {
 	struct write_batch batch;
 	struct command_lookup commands;
 	struct pending_requests pending;
+	struct wait_meter waits;
 	struct handles handles;
 	struct output_flushes flushes;
 

@@ -96,6 +96,8 @@ static bool finish_pending_request(struct remote_fs *fs, const struct fuse_out_h
 			return false;
 	}
 	bool is_waiting = request->state == REQUEST_WAITING;
+	if (is_waiting)
+		record_wait(&fs->waits, request);
 	remove_pending_request(&fs->pending, request);
 	return is_waiting;
 }

@@ -81,6 +81,12 @@ void queue_control_command(struct remote_fs *fs, uint32_t id, const char *text)
 		send_result(fs, &(struct control_result){id, 0});
 		return;
 	}
+	uint32_t command_id;
+	if (sscanf(text, "report-waits %" SCNu32, &command_id) == 1) {
+		report_waits(&fs->waits, command_id);
+		send_result(fs, &(struct control_result){id, 0});
+		return;
+	}
 	if (strcmp(text, "prune") == 0)
 		release_all_entries(&fs->directories);
 	struct control_command *command = allocate(1, sizeof *command + strlen(text) + 1);

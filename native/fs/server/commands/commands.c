@@ -178,3 +178,15 @@ void report_side_effect(const struct command *command, const char *event)
 	if (command->journal != NULL && !atomic_exchange(&command->journal->has_side_effect, true))
 		send_to_agent(0, "%s %u ", event, command->id);
 }
+
+void report_traffic(struct command_table *commands, const struct command_waits *waits)
+{
+	struct command *command = acquire_command(commands, waits->command);
+	if (command->is_running) {
+		uintmax_t sent_bytes = atomic_exchange(&command->sent_bytes, 0);
+		uintmax_t received_bytes = atomic_exchange(&command->received_bytes, 0);
+		send_to_agent(0, EVENT_TRAFFIC " %u %u %u %u %ju %ju", command->id, waits->round_trip_count,
+		              waits->read_ms, waits->change_ms, sent_bytes, received_bytes);
+	}
+	release_command(command);
+}

@@ -12,6 +12,7 @@
 
 #include "journal.h"
 #include "server/runtime/filesystem.h"
+#include "wire/wire.h"
 
 /* The number of a command's acknowledged writes that are waiting in one filesystem's queue (route.c). */
 struct pending_writes {
@@ -62,6 +63,9 @@ struct command {
 	atomic_uint used_path_count;
 	/* The number of names that have been listed against its allowance (listings.c). */
 	atomic_size_t used_listing_allowance;
+	/* The bytes of its requests, and of what they have made the file server send, since the last report_traffic. */
+	_Atomic uint64_t received_bytes;
+	_Atomic uint64_t sent_bytes;
 	/* The dsh process that waits for the command, or 0, and a pidfd for that process, or -1. */
 	pid_t client;
 	int client_pidfd;
@@ -130,5 +134,7 @@ bool begin_change(struct server *server, struct command *command, const struct f
 void end_change(struct server *server, struct command *command);
 /* Sends the agent an event about the first thing that a command with a journal does and no rollback can undo. */
 void report_side_effect(const struct command *command, const char *event);
+/* Tells the agent about the waits and bytes of a command, if it is still running. */
+void report_traffic(struct command_table *commands, const struct command_waits *waits);
 
 #endif

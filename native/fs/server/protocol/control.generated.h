@@ -23,11 +23,13 @@
 #define CONTROL_SYNC "sync"
 #define CONTROL_SYNC_POINT "sync-point"
 #define CONTROL_PREFETCH "prefetch"
+#define CONTROL_REPORT_TRAFFIC "report-traffic"
 #define CONTROL_RELEASE "release"
 
 #define EVENT_NOTICE "notice"
 #define EVENT_FAILURE "failure"
 #define EVENT_ADVICE "advice"
+#define EVENT_TRAFFIC "traffic"
 #define EVENT_DENIED "denied"
 #define EVENT_REFUSED "refused"
 #define EVENT_OPEN_FILE "open-file"

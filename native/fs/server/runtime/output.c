@@ -9,6 +9,7 @@
 
 /* Whether stdout holds more than queued events, which are not worth a wakeup of the agent. */
 static atomic_bool has_unsent_lines;
+static _Thread_local uint64_t thread_sent_bytes;
 
 void send_message(struct output *output, enum message_type type, const void *header, size_t header_length,
                   const void *rest, size_t rest_length)
@@ -17,6 +18,7 @@ void send_message(struct output *output, enum message_type type, const void *hea
 	wire_send(&output->wire, type, header, header_length, rest, rest_length);
 	output->invalidation_count += type == MESSAGE_INVALIDATE;
 	pthread_mutex_unlock(&output->lock);
+	thread_sent_bytes += header_length + rest_length;
 }
 
 void send_control(struct output *output, uint32_t id, const char *text)
@@ -53,6 +55,12 @@ void send_content(struct output *output, struct message_label label, const void 
 	else
 		wire_send(wire, label.type, header, header_length, content, length);
 	pthread_mutex_unlock(&output->lock);
+	thread_sent_bytes += header_length + length;
+}
+
+uint64_t count_bytes_sent_by_thread(void)
+{
+	return thread_sent_bytes;
 }
 
 void expedite_content(struct output *output, uint64_t nodeid)

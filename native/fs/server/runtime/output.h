@@ -26,6 +26,8 @@ void send_unless_congested(struct output *output, enum message_type type, const 
 /* Like send_message, for a message with a file's content. Later messages may overtake it (fair-queue.h). */
 void send_content(struct output *output, struct message_label label, const void *header, size_t header_length,
                   const void *content, size_t length);
+/* Returns the total size of the messages that the calling thread has queued. Used to charge them to a command. */
+uint64_t count_bytes_sent_by_thread(void);
 /* Keeps later messages from overtaking a file's content. Call it before reporting any change to the file. */
 void expedite_content(struct output *output, uint64_t nodeid);
 /* Writes queued messages without blocking. For the main thread. Returns false if the node has disconnected. */

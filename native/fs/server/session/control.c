@@ -179,6 +179,14 @@ static void add_output_file(struct server *server, char *arguments)
 	release_command(command);
 }
 
+/* Handles `report-traffic COMMAND`. The node's MESSAGE_WAITS causes the event. */
+static void request_waits(struct server *server, uint32_t id, const char *arguments)
+{
+	char text[LINE_BYTES_MAX];
+	snprintf(text, sizeof text, "report-waits %s", arguments);
+	send_control(server->output, id, text);
+}
+
 static void on_control_command(struct control *control, char *line)
 {
 	struct server *server = control->server;
@@ -233,6 +241,8 @@ static void on_control_command(struct control *control, char *line)
 	} else if (strcmp(name, CONTROL_WATCH_MOUNTS) == 0) {
 		server->mount_points->is_watching = true;
 		send_to_agent(id, "%s", "");
+	} else if (strcmp(name, CONTROL_REPORT_TRAFFIC) == 0) {
+		request_waits(server, id, arguments);
 	} else if (strcmp(name, CONTROL_CHECK_UNUSED) == 0) {
 		send_control(server->output, id, "unused");
 	} else {

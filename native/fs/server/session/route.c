@@ -19,6 +19,7 @@
 #include "server/operations/locks.h"
 #include "server/operations/request.h"
 #include "server/protocol/decoder.h"
+#include "server/runtime/output.h"
 #include "server/state/output-files.h"
 #include "server/tree/descriptor-cache.h"
 #include "server/tree/open-inode.h"
@@ -100,7 +101,10 @@ static void run_request(struct filesystem *fs, struct task *task)
 	struct queued_request *request = (struct queued_request *)task;
 	if (fs->request_count < request->sequence)
 		fs->request_count = request->sequence;
-	if (dispatch_request(fs, &request->context, &request->decoded))
+	uint64_t earlier_bytes = count_bytes_sent_by_thread();
+	bool is_finished = dispatch_request(fs, &request->context, &request->decoded);
+	request->context.command->sent_bytes += count_bytes_sent_by_thread() - earlier_bytes;
+	if (is_finished)
 		finish_request(fs->server, request);
 }
 
@@ -140,6 +144,7 @@ static void post_request(struct filesystem *fs, struct queued_request *request)
 	struct command *command = acquire_command(fs->server->commands, header->pid & ~DAEMON_BIT);
 	request->context = (struct request){.task.run = run_request, .command = command, .header = header};
 	fs->server->backlog_bytes += sizeof *request + header->len;
+	command->received_bytes += header->len;
 	request->destination = fs;
 	add_filesystem_user(fs, header->pid & ~DAEMON_BIT);
 	pthread_mutex_lock(&fs->server->lock);

@@ -128,6 +128,11 @@ static bool on_message(void *receiver, const struct message *message, const void
 			return false;
 		route_prefetch_hit(session->server, body);
 		return true;
+	case MESSAGE_WAITS:
+		if (message->length != sizeof(struct command_waits))
+			return false;
+		report_traffic(session->server->commands, body);
+		return true;
 	case MESSAGE_PROGRAM_KILLED:
 		return on_program_killed(session->server, body, message->length);
 	case MESSAGE_CONTROL_RESULT:

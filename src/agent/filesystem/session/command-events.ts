@@ -28,7 +28,7 @@ export function collectEvents(
       events.refusal.abort(explainDenial(event.message, isRecipe).problem);
     } else if (event.kind === 'denied') {
       events.onOther?.(toDenialNotice(event, isRecipe));
-    } else if (['notice', 'advice', 'failure'].includes(event.kind)) {
+    } else if (['notice', 'advice', 'failure', 'traffic'].includes(event.kind)) {
       events.onOther?.(event);
     } else {
       events.ofFence.push(event);

@@ -55,6 +55,8 @@ export interface CommandFiles {
    * command that `isRunning` is fenced first.
    */
   release?(isRunning?: boolean): void;
+  /** Resolves once the listener has had a `traffic` event that covers everything so far. Takes a round trip. */
+  reportTraffic?(): Promise<void>;
   /** Passes the file server's events about the command to `listener`, until the files are released. */
   subscribe?(listener: (event: FileEvent) => void): void;
   /**

@@ -23,7 +23,7 @@ import { trackLastLine, spawnWithPipes } from '../../transport/ssh.ts';
 /** Something that the file server reports about a command. */
 export interface FileEvent {
   readonly kind: (typeof eventKinds)[number];
-  /** One line for the user, the path of a file, or a line of the journal. */
+  /** One line for the user, the path of a file, a line of the journal, or the numbers of `traffic`. */
   readonly message: string;
   /** For the notice about a denied read, the file. */
   readonly unreadablePath?: string | undefined;

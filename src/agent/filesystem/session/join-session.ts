@@ -90,6 +90,7 @@ async function describeSession(
     obstacle: await session.sockets?.obstacle,
     stopSignal: session.stopSignal,
     flushInvalidations: () => session.runControlCommand('sync'),
+    reportTraffic: () => session.runControlCommand(`report-traffic ${commandId}`),
     awaitWrites: (_, sequence) => session.send(`await-writes ${commandId} ${sequence}`),
   };
 }

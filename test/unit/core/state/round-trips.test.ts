@@ -1,6 +1,7 @@
 /** Tests the measurement of round-trip times from gossip. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { FAST_RTT_MS } from '../../../../src/core/fast-link.ts';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';
 import { isInUse } from '../../../../src/core/state/daemon-state.ts';
 import {
@@ -8,7 +9,6 @@ import {
   createTimestamps,
   estimateRttMs,
   expireRoundTrips,
-  FAST_RTT_MS,
   recordTimestamps,
 } from '../../../../src/core/state/round-trips.ts';
 import { TICK_MS } from '../../../../src/core/state/report-table.ts';

@@ -1,0 +1,83 @@
+/** Describes what a command has cost on the link: the notices about long waits, and the summary of `-v`. */
+import { FAST_RTT_MS } from '../fast-link.ts';
+import { formatCount, formatDuration, formatRtt, formatSize } from '../text/quantity.ts';
+import { SPOOL_BYTES_MAX } from '../wire/frame.ts';
+
+/** What a command has waited for and transferred. Directions are those of the local node. */
+export interface Traffic {
+  /** The file operations that have waited for a response. Those that overlap count once. */
+  readonly roundTripCount: number;
+  /** The time that it has waited for what the node had not cached. */
+  readonly readMs: number;
+  /** The time that it has waited for its changes to reach the local node. */
+  readonly changeMs: number;
+  readonly sentBytes: number;
+  readonly receivedBytes: number;
+}
+
+/** The traffic of a command that has not started. */
+export const NO_TRAFFIC: Traffic = {
+  roundTripCount: 0,
+  readMs: 0,
+  changeMs: 0,
+  sentBytes: 0,
+  receivedBytes: 0,
+};
+
+/** A slow link is explained once it has cost a command this much. */
+const DELAY_NOTICE_MS = 5000;
+/** The link is measured from this much waiting on, which gives several samples before that notice. */
+const MEASUREMENT_START_MS = 1000;
+/** 250 Mbit/s. A transfer that saturates a fast link also inflates its round-trip time. */
+const FAST_BYTES_PER_MS = 31_250;
+
+/** Returns the sum of a total and some further traffic. */
+export function addTraffic(total: Traffic, more: Partial<Traffic>): Traffic {
+  return {
+    roundTripCount: total.roundTripCount + (more.roundTripCount ?? 0),
+    readMs: total.readMs + (more.readMs ?? 0),
+    changeMs: total.changeMs + (more.changeMs ?? 0),
+    sentBytes: total.sentBytes + (more.sentBytes ?? 0),
+    receivedBytes: total.receivedBytes + (more.receivedBytes ?? 0),
+  };
+}
+
+/** Parses the message of the file server's `traffic` event (`src/core/wire/file-server.ts`). */
+export function parseTraffic(message: string): Traffic {
+  const numbers = message.split(' ').map(Number);
+  const [roundTripCount = 0, readMs = 0, changeMs = 0, sentBytes = 0, receivedBytes = 0] = numbers;
+  return { roundTripCount, readMs, changeMs, sentBytes, receivedBytes };
+}
+
+/** Returns whether to measure the link again. `rttMs` is the smallest result so far, or Infinity. */
+export function shouldMeasureLink({ readMs, changeMs }: Traffic, rttMs: number): boolean {
+  return readMs + changeMs >= MEASUREMENT_START_MS && rttMs > FAST_RTT_MS;
+}
+
+/** Returns whether the command has waited long enough to be told why, and on a link that is slow. */
+export function isDelayed(traffic: Traffic, rttMs: number): boolean {
+  const waitedMs = traffic.readMs + traffic.changeMs;
+  const bytesPerMs = (traffic.sentBytes + traffic.receivedBytes) / waitedMs;
+  return waitedMs >= DELAY_NOTICE_MS && rttMs > FAST_RTT_MS && bytesPerMs < FAST_BYTES_PER_MS;
+}
+
+/** Returns the main cause of a delayed command's waits, and the remedy. */
+export function describeDelay(node: string, rttMs: number, { readMs, changeMs }: Traffic): string {
+  const link = `${node} (${formatRtt(rttMs)} away)`;
+  return readMs >= changeMs
+    ? `${link} is filling its cache with the files that this command reads; please wait, later runs will be faster`
+    : `${link} waits for the network at each file that this command changes; to avoid that, use --node-dir DIR or --sync`;
+}
+
+/** Returns the last line of `-v`. */
+export function describeTraffic(node: string, traffic: Traffic): string {
+  const roundTrips = formatCount(traffic.roundTripCount, 'round trip');
+  const [sent, received] = [traffic.sentBytes, traffic.receivedBytes].map(formatSize);
+  return `${node}: waited for ${roundTrips}; sent ${sent}, received ${received}`;
+}
+
+/** Returns the notice for a `--sync` command that an outage has blocked, because its spool was full. */
+export function describeBlockedOutput(node: string, blockedMs: number): string {
+  const limits = `${formatSize(SPOOL_BYTES_MAX)} per stream, or a tenth of the free space in /var/tmp`;
+  return `${node}: the command had to wait ${formatDuration(blockedMs)} during the outage, because its output exceeded what the node stores (${limits}); to avoid that, make it write to a file`;
+}
