@@ -13,7 +13,7 @@ import { findBuildPid, isOutputCaptured } from '../recipes/local-processes.ts';
 import { createRecipeOutput, type RecipeOutput } from '../recipes/recipe-output.ts';
 import type { WarmUps } from '../recipes/warm-up.ts';
 import { createReplayBuffer, type ReplayBuffer } from './replay-buffer.ts';
-import { TrafficMeter } from './traffic-meter.ts';
+import { getTrafficMeter, type TrafficMeter } from './traffic-meter.ts';
 import type { JobRequest } from '../request.ts';
 import type { PortOwner } from '../sockets/port-owners.ts';
 import type { ChannelPool } from '../transport/channel-pool.ts';
@@ -74,7 +74,7 @@ export function createInvocation(
     reply,
     notifier,
     replay,
-    traffic: new TrafficMeter(notifier),
+    traffic: getTrafficMeter(request.session, notifier),
     output,
   };
 }

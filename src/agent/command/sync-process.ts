@@ -8,8 +8,11 @@ import { startProcess } from '../../os/processes/child-process.ts';
 import type { Reporter, SyncEvent, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
 import { parseEnvironment } from '../request.ts';
 import { trackLastLine, waitForExit } from '../transport/ssh.ts';
+import type { TrafficMeter } from './traffic-meter.ts';
 
 interface RunningProgram {
+  /** Also the ID of its session and its process group. */
+  readonly pid: number;
   readonly environment: readonly string[];
   send(request: SyncRequest): void;
   readonly lines: AsyncIterator<string>;
@@ -24,6 +27,8 @@ export interface SyncOptions {
   /** The command's `NAME=value` entries, because git's rules and dsh's limits depend on them. */
   readonly environment: readonly string[];
   readonly report: Reporter;
+  /** Gets the traffic of the dsh commands through which the program reaches the node. */
+  readonly traffic: TrafficMeter;
   readonly signal: AbortSignal;
 }
 
@@ -39,8 +44,9 @@ export async function runSyncRequest(
   request: SyncRequest,
   options: SyncOptions,
 ): Promise<SyncOutcome> {
-  const { environment, report, signal } = options;
+  const { environment, report, traffic, signal } = options;
   const program = takeIdle(environment) ?? (await startProgram(environment));
+  const stopCounting = traffic.includeSession(program.pid);
   signal.addEventListener('abort', program.stop);
   if (signal.aborted) program.stop();
   else program.send(request);
@@ -51,6 +57,7 @@ export async function runSyncRequest(
     else program.stop();
     return outcome;
   } finally {
+    stopCounting();
     signal.removeEventListener('abort', program.stop);
   }
 }
@@ -88,6 +95,7 @@ async function startProgram(environment: readonly string[]): Promise<RunningProg
   const getLastError = trackLastLine(child.stderr!);
   const isAlive = (): boolean => child.exitCode === null && child.signalCode === null;
   return {
+    pid: child.pid!,
     environment,
     send: (request) => child.stdin!.write(`${JSON.stringify(request)}\n`),
     lines: createInterface({ input: child.stdout! })[Symbol.asyncIterator](),

@@ -1,5 +1,6 @@
 /** Gives a command of `dsh --sync` its files, by running `src/sync` before and after it. */
 import type { StartFailure } from '../../core/command/command-state.ts';
+import { DELAY_NOTICE_MS } from '../../core/command/traffic.ts';
 import { softwareVariables } from '../../core/software-variables.ts';
 import {
   decodeCommandFields,
@@ -131,15 +132,8 @@ async function enqueue(
   prepared: PreparedWorkspace | undefined,
   onFailure: (message: string) => void,
 ): Promise<SyncOutcome> {
-  const { invocation, node, channel, controller } = sync;
-  const { request, notifier, reply } = invocation;
-  const report: Reporter = (kind, message) => {
-    if (kind === 'failure') onFailure(message);
-    else if (kind === 'warning') reply({ type: 'error', message });
-    else notifier.notify(message);
-  };
-  const { environment } = readCommandText(request.command);
-  const options = { environment, report, signal: controller.signal };
+  const { invocation, node, channel } = sync;
+  const { request, notifier } = invocation;
   const outages = { ...createOutageReporter(invocation, node), onLost() {} };
   const releaseLease = channel.acquireLease(getLeaseMs(request), outages);
   const timer = setTimeout(notifier.notify, WAIT_NOTICE_MS, `${node}: waiting for another copy`);
@@ -147,13 +141,42 @@ async function enqueue(
   const key = `${channel.destination}\0${request.directory}`;
   const outcome = Promise.resolve(queues.get(key))
     .then(() => clearTimeout(timer))
-    .then(async () => runSyncRequest(await buildRequest(sync, prepared), options))
+    .then(() => copy(sync, prepared, onFailure))
     .catch(({ message }: Error) => ({ kind: 'error', message, isNodeSpecific: false }) as const);
   queues.set(key, outcome);
   await outcome;
   if (queues.get(key) === outcome) queues.delete(key);
   releaseLease();
   return outcome;
+}
+
+/** Performs a request, shows what it reports, and explains a long silence. */
+async function copy(
+  sync: Sync,
+  prepared: PreparedWorkspace | undefined,
+  onFailure: (message: string) => void,
+): Promise<SyncOutcome> {
+  const { invocation, node, channel, controller } = sync;
+  const { request, notifier, reply, traffic } = invocation;
+  let isSilent = true;
+  const report: Reporter = (kind, message) => {
+    isSilent = false;
+    if (kind === 'failure') onFailure(message);
+    else if (kind === 'warning') reply({ type: 'error', message });
+    else notifier.notify(message);
+  };
+  const isUnexplained = (): boolean => isSilent && channel.isConnected();
+  const explain = (): void => void traffic.explainComparison(node, channel, isUnexplained);
+  const timer = setTimeout(explain, DELAY_NOTICE_MS);
+
+  try {
+    const { environment } = readCommandText(request.command);
+    const options = { environment, report, traffic, signal: controller.signal };
+    return await runSyncRequest(await buildRequest(sync, prepared), options);
+  } finally {
+    clearTimeout(timer);
+    isSilent = false;
+  }
 }
 
 async function buildRequest(

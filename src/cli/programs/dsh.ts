@@ -183,7 +183,7 @@ dsh consumes only what the command reads from a pipe, so a loop needs this optio
       '-v, --verbose',
       `print the node and its traffic; -vv explains the choice
 
-The last line has the round trips that the command's file operations have waited for on a remote node, and the bytes of its files and streams that were sent and received, before compression.`,
+The last line has the round trips that the command's file operations have waited for on a remote node, and the bytes of its files and streams that were sent and received, before ssh compresses them.`,
     )
     .option('-q, --quiet', 'print errors, but no notices');
 }

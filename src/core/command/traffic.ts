@@ -25,7 +25,7 @@ export const NO_TRAFFIC: Traffic = {
 };
 
 /** A slow link is explained once it has cost a command this much. */
-const DELAY_NOTICE_MS = 5000;
+export const DELAY_NOTICE_MS = 5000;
 /** The link is measured from this much waiting on, which gives several samples before that notice. */
 const MEASUREMENT_START_MS = 1000;
 /** 250 Mbit/s. A transfer that saturates a fast link also inflates its round-trip time. */
@@ -63,10 +63,19 @@ export function isDelayed(traffic: Traffic, rttMs: number): boolean {
 
 /** Returns the main cause of a delayed command's waits, and the remedy. */
 export function describeDelay(node: string, rttMs: number, { readMs, changeMs }: Traffic): string {
-  const link = `${node} (${formatRtt(rttMs)} away)`;
+  const link = describeLink(node, rttMs);
   return readMs >= changeMs
     ? `${link} is filling its cache with the files that this command reads; please wait, later runs will be faster`
     : `${link} waits for the network at each file that this command changes; to avoid that, use --node-dir DIR or --sync`;
+}
+
+/** Returns the notice for a copy of `--sync` that has shown no progress, because it is still listing files. */
+export function describeComparison(node: string, rttMs: number): string {
+  return `${describeLink(node, rttMs)} is comparing its workspace with the project; please wait, or make git ignore the directories that have many files`;
+}
+
+function describeLink(node: string, rttMs: number): string {
+  return `${node} (${formatRtt(rttMs)} away)`;
 }
 
 /** Returns the last line of `-v`. */

@@ -1,5 +1,5 @@
 /** Tests that `dsh --sync` loses nothing to a full disk, a bad link or a lying node. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 
 const WORKSPACES = '/root/.local/share/dsh-workspaces';
@@ -16,7 +16,7 @@ printf 'l\000/home/anna\000./home\000l\000..\000./up\000'`;
 describe('dsh --sync', { tags: syncTags }, () => {
   const { run, sudo, getHosts } = useSyncHosts();
 
-  test('loses nothing on a full disk of the node', async ({ onTestFinished }) => {
+  test('loses nothing on a full disk of the node', async () => {
     await sudo('pod', `mkdir -p ${WORKSPACES}; mount -t tmpfs -o size=2m none ${WORKSPACES}`);
     onTestFinished(async () => void (await sudo('pod', `umount -l ${WORKSPACES}`)));
     const { stdout, stderr } = await run(`echo old >data; $S -q true
@@ -39,7 +39,7 @@ describe('dsh --sync', { tags: syncTags }, () => {
     expect(second.stdout, second.stderr).toBe('out: OK out sum');
   });
 
-  test('finds the workspace of a container that has a new name', async ({ onTestFinished }) => {
+  test('finds the workspace of a container that has a new name', async () => {
     await run(
       `mkdir ~/renamed; cd ~/renamed; git init -q; echo ck >.gitignore; $S --sh 'echo saved >ck'`,
     );
@@ -48,7 +48,7 @@ describe('dsh --sync', { tags: syncTags }, () => {
     expect((await run(`cd ~/renamed; $S --sh 'hostname; cat ck'`)).stdout).toBe('f00d saved');
   });
 
-  test('ignores the names that a node forges', async ({ onTestFinished }) => {
+  test('ignores the names that a node forges', async () => {
     await sudo(
       'pod',
       `cat >/usr/local/bin/lying-find <<'END'\n${LYING_FIND}\nEND\nchmod +x /usr/local/bin/*`,
@@ -62,9 +62,7 @@ describe('dsh --sync', { tags: syncTags }, () => {
     expect(stderr).toContain('skipped ../evil');
   });
 
-  test('shows the progress of a long copy, which can be interrupted', async ({
-    onTestFinished,
-  }) => {
+  test('shows the progress of a long copy, which can be interrupted', async () => {
     const laptop = getHosts().lab.host('laptop');
     await laptop.setLink({ rttMs: 1, upMegabitsPerSecond: 20, downMegabitsPerSecond: 20 });
     onTestFinished(() => laptop.setLink('lan'));
@@ -74,6 +72,27 @@ describe('dsh --sync', { tags: syncTags }, () => {
       interrupt $S --sh 'head -c 200M /dev/urandom >result'; grep -c 'not all results.*interrupted' ~/log
       on_pod 'echo small >result'; $S true; ls -A; cat result`);
     expect(stdout, stderr).toBe('130 130 1 .git .gitignore main.sh result small');
+  });
+
+  test('-v counts both copies', async () => {
+    const { stderr } = await run(`head -c 3M /dev/urandom >input
+      $S -v --sh 'head -c 2M /dev/urandom >output'`);
+    expect(stderr).toMatch(
+      /\ndsh: pod: waited for 0 round trips; sent 3(\.\d+)?MiB, received 2(\.\d+)?MiB\n$/,
+    );
+  });
+
+  test.for([
+    ['vpn', /^dsh: pod \(\d+ms away\) is comparing its workspace with the project; [^\n]*\n$/],
+    ['lan', /^$/],
+  ] as const)('explains a long listing only on a slow link: %s', async ([link, notice]) => {
+    const laptop = getHosts().lab.host('laptop');
+    await laptop.setLink(link);
+    onTestFinished(() => laptop.setLink('lan'));
+    // The listing waits for the workspace's lock.
+    const { stderr } = await run(`$S -q true
+      on_pod 'flock ../../mutex sh -c "echo; sleep 8"' | { read; $S true; }`);
+    expect(stderr).toMatch(notice);
   });
 
   test('survives an outage during a copy', async () => {
