@@ -49,7 +49,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
         `CUDA_VISIBLE_DEVICES=7 dsh -v -H ${host} --gpus 1 sh -c 'echo $CUDA_DEVICE_ORDER $CUDA_VISIBLE_DEVICES'`,
       );
       // On a busy host, a pending notice may come first.
-      expect(stderr).toMatch(new RegExp(`(^|\n)dsh: ${host}\n$`));
+      expect(stderr).toMatch(new RegExp(`(^|\n)dsh: ${host}\n(dsh: ${host}: waited for .*\n)?$`));
       expect(stdout).toBe('PCI_BUS_ID 0\n');
     },
   );

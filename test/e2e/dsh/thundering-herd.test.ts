@@ -85,7 +85,7 @@ async function startClients(
       if (line === READY) {
         ready.countDown();
       } else if (host === undefined) {
-        errors.push(line);
+        if (!line.includes(': waited for ')) errors.push(line);
       } else {
         // If the daemon is too busy to respond, dsh prints no node name and runs the command
         // locally.

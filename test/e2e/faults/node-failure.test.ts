@@ -121,7 +121,9 @@ describe('when a node fails', { tags: ['openssh-server', 'openssh-client'] }, ()
     test('the command runs on another eligible node', async () => {
       const result = await dsh(['-v', ...h3First, 'sh', '-c', append]);
       expect(result).toMatchObject({ status: 0, runs: 1 });
-      expect(result.stderr).toMatch(/^dsh: h3: .*; trying another node\ndsh: h2\n$/);
+      expect(result.stderr).toMatch(
+        /^dsh: h3: .*; trying another node\ndsh: h2\ndsh: h2: waited for .*\n$/,
+      );
     });
   });
 
@@ -138,7 +140,7 @@ describe('when a node fails', { tags: ['openssh-server', 'openssh-client'] }, ()
     const result = await dsh(args, dropConnectionAt('before probe exit'));
     expect(result).toMatchObject({ status: 0, runs: 1 });
     expect(result.stderr).toMatch(
-      /^dsh: h3: the connection was lost; trying another node\ndsh: h2\n$/,
+      /^dsh: h3: the connection was lost; trying another node\ndsh: h2\ndsh: h2: waited for .*\n$/,
     );
   });
 

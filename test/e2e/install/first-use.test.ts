@@ -35,7 +35,7 @@ describe('the first use of a host', { tags: bareHostsTags }, () => {
     expect(await run(command)).toMatchObject({
       status: 7,
       stdout: 'h2\nmine\n',
-      stderr: 'dsh: h2\n',
+      stderr: expect.stringMatching(/^dsh: h2\ndsh: h2: waited for .*\n$/),
     });
   });
 

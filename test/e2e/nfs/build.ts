@@ -89,7 +89,10 @@ export function testBuilds({ lab, read, run }: Hosts): void {
         expect(status, stderr).toBe(0);
         // During the pause it is mostly the compilers that block, as they would locally, but dsh
         // may print a notice too.
-        const expectedLines = count === 0 ? /^dsh: (h[123]$|waiting for )|^$/ : /^dsh: h[123]$|^$/;
+        const expectedLines =
+          count === 0
+            ? /^dsh: (h[123]($|: waited for )|waiting for )|^$/
+            : /^dsh: h[123]($|: waited for )|^$/;
         expect(stderr.split('\n').filter((line) => !expectedLines.test(line))).toEqual([]);
         console.log(`build ${count + 1}: ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
         await expectComplete(tree);

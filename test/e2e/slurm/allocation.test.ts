@@ -65,7 +65,7 @@ describe('inside a Slurm allocation', {
       cd lua/src
       ${make} && md5sum *.o >../sums && make -s clean
       ${make} -j12 CC='dsh -v gcc -std=gnu99' 2>../nodes; md5sum --quiet -c ../sums && echo identical
-      sort -u ../nodes
+      grep -v ': waited for ' ../nodes | sort -u
       dsh -H h3 sh -c 'tr -d a; exit 7' </dev/null; echo $?`;
     writeFileSync(`${home}/job`, script);
     const submitted = await runAsUser('h1', 'sbatch --wait -N3 --exclusive -o printed job');
