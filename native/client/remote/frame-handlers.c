@@ -86,10 +86,9 @@ static bool handle_exit_pending(struct relay *relay, const struct frame *frame, 
 	relay->has_exited = true;
 	if (!was_killed_on_request(relay, &pending_outcome))
 		return true;
-	/* The results are fetched after the final frame, which follows once nobody wants the output. */
+	/* The results are fetched after the final frame, and the output that precedes it may be a night's spool. */
 	if (relay->options->syncs_project) {
-		link_send_byte(&relay->link, CLIENT_JOB, FRAME_BROKEN, STDOUT_FILENO);
-		link_send_byte(&relay->link, CLIENT_JOB, FRAME_BROKEN, STDERR_FILENO);
+		streams_limit_stalls(&relay->streams);
 		return true;
 	}
 	decode_outcome(&final, outcome);

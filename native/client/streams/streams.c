@@ -6,10 +6,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "diagnostic.h"
 
 /*
- * How long streams_flush waits for the process that reads dsh's output. Unless that process has stalled, it
+ * How long a killed command's dsh waits for the process that reads its output. Unless that process has stalled, it
  * accepts some output within this time, even on a busy node.
  */
 enum { STALL_TIMEOUT_MS = 1000 };
@@ -197,7 +198,26 @@ int streams_watch(struct streams *streams, struct watch_list *list, const struct
 	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
 		streams->output_watch_indexes[stream] = sink_watch(&streams->outputs[stream], list);
 	descriptor_relay_watch(&streams->inherited, list, link);
+	if (streams->stall_deadline_ms != 0)
+		wait_ms = min_timeout_ms(wait_ms, ms_until(streams->stall_deadline_ms));
 	return wait_ms;
+}
+
+/* Gives up on outputs whose reader has stalled, after streams_limit_stalls. */
+static void check_stall(struct streams *streams, const struct watch_list *list, struct link *link)
+{
+	bool is_waiting = false, has_progress = false;
+	for (int stream = 0; stream < STREAM_COUNT; stream += 1) {
+		is_waiting |= streams->output_watch_indexes[stream] >= 0;
+		has_progress |= watch_is_ready(list, streams->output_watch_indexes[stream]);
+	}
+	if (!is_waiting || has_progress) {
+		streams_limit_stalls(streams);
+	} else if (now_ms() >= streams->stall_deadline_ms) {
+		streams->stall_deadline_ms = 0;
+		link_send_byte(link, CLIENT_JOB, FRAME_BROKEN, STDOUT_FILENO);
+		link_send_byte(link, CLIENT_JOB, FRAME_BROKEN, STDERR_FILENO);
+	}
 }
 
 void streams_handle_events(struct streams *streams, const struct watch_list *list, struct link *link)
@@ -205,6 +225,8 @@ void streams_handle_events(struct streams *streams, const struct watch_list *lis
 	struct source *input = &streams->input;
 	if (!streams->is_open)
 		return;
+	if (streams->stall_deadline_ms != 0)
+		check_stall(streams, list, link);
 	for (uint8_t stream = 0; stream < STREAM_COUNT; stream += 1) {
 		if (!watch_is_ready(list, streams->output_watch_indexes[stream]))
 			continue;
@@ -217,6 +239,11 @@ void streams_handle_events(struct streams *streams, const struct watch_list *lis
 	report_read_error(streams);
 	descriptor_relay_handle_events(&streams->inherited, list, link);
 	keyboard_handle(&streams->keyboard, list, link);
+}
+
+void streams_limit_stalls(struct streams *streams)
+{
+	streams->stall_deadline_ms = now_ms() + STALL_TIMEOUT_MS;
 }
 
 void streams_close_input(struct streams *streams)

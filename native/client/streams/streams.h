@@ -29,6 +29,8 @@ struct streams {
 	 * not count as a failure.
 	 */
 	bool has_io_error;
+	/* After streams_limit_stalls, when to give up on the outputs unless they make progress. Otherwise 0. */
+	int64_t stall_deadline_ms;
 	/*
 	 * The indexes of the input and the outputs in the `struct watch_list` that is passed to poll(2), or -1
 	 * for those that are not being polled.
@@ -56,6 +58,8 @@ int streams_watch(struct streams *streams, struct watch_list *list, const struct
 /* Reads and writes the descriptors that poll(2) reported as ready. */
 void streams_handle_events(struct streams *streams, const struct watch_list *list, struct link *link);
 
+/* From now on, tells the runner to discard the remaining output if its reader stalls for a second. */
+void streams_limit_stalls(struct streams *streams);
 /* Stops reading input. Call it when the command has exited. */
 void streams_close_input(struct streams *streams);
 /*

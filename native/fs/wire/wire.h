@@ -307,7 +307,7 @@ struct file_event {
 struct command_waits {
 	uint32_t command;
 	uint32_t round_trip_count;
-	/* The time for the requests for which is_query is true, and for all others. */
+	/* The time for reading what the node then caches, and for all other requests, most of which are changes. */
 	uint32_t read_ms;
 	uint32_t change_ms;
 };

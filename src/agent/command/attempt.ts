@@ -60,7 +60,9 @@ export class Attempt {
     if (!this.#job) return false;
     this.#job.send(frame);
     this.#invocation.replay.onSent(frame);
-    if (frame.type === 'data') this.#invocation.traffic.add({ sentBytes: frame.bytes.length });
+    if (frame.type === 'data') {
+      this.#invocation.traffic.addStreamBytes({ sentBytes: frame.bytes.length });
+    }
     return true;
   }
 
@@ -126,7 +128,7 @@ function watchFiles(
   const hints: string[] = [];
   files.subscribe?.(({ kind, message, unreadablePath }) => {
     if (kind === 'traffic') {
-      traffic.add(parseTraffic(message));
+      traffic.addFileTraffic(parseTraffic(message));
       void traffic.explainDelay(placement.node, channel);
       return;
     }

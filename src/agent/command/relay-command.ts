@@ -118,7 +118,9 @@ function relayFrame(
   const checkClock = (owner: string | undefined, timeMs: number): void =>
     notifier.notifyOnce('clock', checkClockSkew(request.command, owner, timeMs, startSentMs));
   if (streamFrameTypes.has(frame.type)) {
-    if (frame.type === 'data') traffic.add({ receivedBytes: frame.bytes.length });
+    if (frame.type === 'data') {
+      traffic.addStreamBytes({ receivedBytes: frame.bytes.length });
+    }
     replay.onReceived(frame);
     reply(frame);
   } else if (frame.type === 'changed') {

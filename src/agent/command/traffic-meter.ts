@@ -26,7 +26,8 @@ export function getTrafficMeter(session: number, notifier: Notifier): TrafficMet
 /** The traffic of all attempts to run one command. */
 export class TrafficMeter {
   readonly #notifier: Notifier;
-  #total = NO_TRAFFIC;
+  #files = NO_TRAFFIC;
+  #streams = NO_TRAFFIC;
   /** The smallest measurement, because a transfer or a busy CPU can only inflate one. */
   #rttMs = Infinity;
   #isExplained = false;
@@ -36,11 +37,15 @@ export class TrafficMeter {
   }
 
   get total(): Traffic {
-    return this.#total;
+    return addTraffic(this.#files, this.#streams);
   }
 
-  add(traffic: Partial<Traffic>): void {
-    this.#total = addTraffic(this.#total, traffic);
+  addFileTraffic(traffic: Traffic): void {
+    this.#files = addTraffic(this.#files, traffic);
+  }
+
+  addStreamBytes(bytes: Partial<Pick<Traffic, 'sentBytes' | 'receivedBytes'>>): void {
+    this.#streams = addTraffic(this.#streams, bytes);
   }
 
   /** Counts the commands that start in a session too, until the returned function is called. */
@@ -51,10 +56,10 @@ export class TrafficMeter {
 
   /** Explains the waits so far, the first time that a slow link has made them long enough. */
   async explainDelay(node: string, channel: Channel): Promise<void> {
-    if (this.#isExplained || !shouldMeasureLink(this.#total, this.#rttMs)) return;
+    if (this.#isExplained || !shouldMeasureLink(this.#files, this.#rttMs)) return;
     await this.#measureLink(channel);
-    if (isDelayed(this.#total, this.#rttMs)) {
-      this.#explain(describeDelay(node, this.#rttMs, this.#total));
+    if (isDelayed(this.#files, this.#rttMs)) {
+      this.#explain(describeDelay(node, this.#rttMs, this.#files));
     }
   }
 

@@ -9,7 +9,7 @@ export interface Traffic {
   readonly roundTripCount: number;
   /** The time that it has waited for what the node had not cached. */
   readonly readMs: number;
-  /** The time that it has waited for its changes to reach the local node. */
+  /** The time that it has waited for all other file operations, most of which are changes. */
   readonly changeMs: number;
   readonly sentBytes: number;
   readonly receivedBytes: number;
@@ -54,7 +54,7 @@ export function shouldMeasureLink({ readMs, changeMs }: Traffic, rttMs: number):
   return readMs + changeMs >= MEASUREMENT_START_MS && rttMs > FAST_RTT_MS;
 }
 
-/** Returns whether the command has waited long enough to be told why, and on a link that is slow. */
+/** Returns whether a command's file operations have waited long enough to explain, on a slow link. */
 export function isDelayed(traffic: Traffic, rttMs: number): boolean {
   const waitedMs = traffic.readMs + traffic.changeMs;
   const bytesPerMs = (traffic.sentBytes + traffic.receivedBytes) / waitedMs;

@@ -78,7 +78,7 @@ describe('on Wi-Fi', { tags: [...tags, 'debian-root'] }, () => {
     ['npm ci', 1050],
     ['venv', 4800],
     ['cmake', 570],
-    ['rm', 1800],
+    ['rm', 1920],
     ['configure', 880],
   ] as const)('a second %s takes at most %i round trips', async ([name, bound]) => {
     const directory = name.replace(' ', '');

@@ -44,6 +44,15 @@ describe('while the laptop sleeps', { tags: [...syncTags, 'nftables'] }, () => {
     expect(stderr).not.toContain('had to wait');
   });
 
+  test('a job that times out keeps its log', async () => {
+    const { stdout, stderr } = await runOvernight(
+      `job=$($S --detach --timeout 20 --sh 'echo $$ >/tmp/pid; . ./train.sh; exec sleep 1000'); dshctl wait $job; echo status $?
+      dshctl logs $job | grep -v dsh: | cmp - <(${PRINT}) && echo complete`,
+      `${waitFor('test -e /tmp/trained')}; ${waitFor('! kill -0 $(cat /tmp/pid) 2>&-')}`,
+    );
+    expect(stdout, stderr).toBe('status 124 complete');
+  });
+
   test('a command waits rather than fill the disk, and dsh says for how long', async () => {
     await sudo(
       'small',

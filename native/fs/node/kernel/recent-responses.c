@@ -102,10 +102,11 @@ static bool take_nodeid(struct recent_response *response, uint64_t nodeid)
 	return false;
 }
 
-void repeat_overtaking_invalidation(struct recent_responses *recent, const struct connections *connections,
+bool repeat_overtaking_invalidation(struct recent_responses *recent, const struct connections *connections,
                                     const struct fuse_out_header *notification)
 {
 	uint64_t nodeid = ((const struct fuse_notify_inval_inode_out *)(notification + 1))->ino;
+	bool is_repeated = false;
 	MAP_FOR_EACH (struct recent_response, each, &recent->by_thread) {
 		if (!take_nodeid(each, nodeid) || has_exited(each->request.pid))
 			continue;
@@ -118,5 +119,7 @@ void repeat_overtaking_invalidation(struct recent_responses *recent, const struc
 		struct dentry_invalidation lock = make_dentry_invalidation(each->request.nodeid, "/");
 		queue_notification(notifier, &lock.header);
 		queue_notification(notifier, notification);
+		is_repeated = true;
 	}
+	return is_repeated;
 }

@@ -27,8 +27,8 @@ void recent_record_request(struct recent_responses *recent, const struct fuse_in
 /* Records the inodes that a response describes. Only the first call for a request counts. */
 void recent_record_response(struct recent_responses *recent, const struct fuse_out_header *response,
                             const void *body);
-/* Queues a FUSE_NOTIFY_INVAL_INODE again if the kernel may still be applying a response about the inode. */
-void repeat_overtaking_invalidation(struct recent_responses *recent, const struct connections *connections,
+/* Queues a FUSE_NOTIFY_INVAL_INODE again if the kernel may still be applying a response about the inode, and returns whether it has. */
+bool repeat_overtaking_invalidation(struct recent_responses *recent, const struct connections *connections,
                                     const struct fuse_out_header *notification);
 
 #endif

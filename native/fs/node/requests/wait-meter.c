@@ -56,6 +56,13 @@ static void report_all_waits(struct wait_meter *meter)
 	map_clear(&previous);
 }
 
+/* Returns true for the requests that a later run need not send again. */
+static bool is_cacheable(uint32_t opcode)
+{
+	return opcode == FUSE_READ || opcode == FUSE_LOOKUP || opcode == FUSE_READDIRPLUS ||
+	       opcode == FUSE_READLINK;
+}
+
 void record_wait(struct wait_meter *meter, const struct pending_request *request)
 {
 	if (request->wait == WAIT_NONE || request->origin.command == 0)
@@ -75,7 +82,7 @@ void record_wait(struct wait_meter *meter, const struct pending_request *request
 	/* A blocking lock request waits for the lock's holder rather than for the link. */
 	if (request->header.opcode == FUSE_SETLKW)
 		wait_ms = 0;
-	*(is_query(request->header.opcode) ? &waits->read_ms : &waits->change_ms) += (uint32_t)wait_ms;
+	*(is_cacheable(request->header.opcode) ? &waits->read_ms : &waits->change_ms) += (uint32_t)wait_ms;
 
 	meter->unreported_ms += MAX(wait_ms, 1);
 	if (meter->unreported_ms >= REPORT_INTERVAL_MS)

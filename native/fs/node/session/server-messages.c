@@ -8,12 +8,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "command-registry.h"
 #include "kernel-requests.h"
 #include "memory.h"
 #include "node/cache/block-reads.h"
 #include "node/cache/repeated-lookups.h"
+#include "node/kernel/fuse-device.h"
 #include "node/kernel/invalidations.h"
 #include "node/namespace/mount-namespace.h"
 #include "node/namespace/namespace-usage.h"
@@ -195,6 +197,43 @@ static bool on_invalidate(struct remote_fs *fs, const struct fuse_out_header *he
 	return true;
 }
 
+/* Returns true if the attributes are a directory's, and differ from those that the kernel has been given. */
+static bool changes_directory(const struct remote_fs *fs, const struct pushed_attributes *pushed)
+{
+	const struct fuse_attr *attributes = &pushed->attributes.attr;
+	const struct fuse_attr_out *older = map_get(&fs->inodes.attributes, pushed->nodeid);
+	return S_ISDIR(attributes->mode) && older != NULL &&
+	       (older->attr.ctime != attributes->ctime || older->attr.ctimensec != attributes->ctimensec ||
+	        older->attr.nlink != attributes->nlink);
+}
+
+/*
+ * Keeps a lookup from undoing a command's own change to a directory. The kernel merely marks the directory's
+ * attributes as stale, so another thread could still apply an older response. An invalidation makes it ignore that.
+ */
+static void invalidate_overtaken_lookups(struct remote_fs *fs, uint64_t nodeid)
+{
+	struct inode_invalidation message = {
+		.header = {.len = sizeof message, .error = FUSE_NOTIFY_INVAL_INODE},
+		.body = {.ino = nodeid, .off = ATTRIBUTES_ONLY_OFFSET},
+	};
+	const struct connection *connection =
+		find_connection(&fs->connections, nodeid >> FILESYSTEM_SHIFT, 0);
+	/* It must precede the change's response. Unlike other invalidations it needs no thread, because it takes no lock. */
+	if (repeat_overtaking_invalidation(&fs->recent, &fs->connections, &message.header) &&
+	    connection != NULL)
+		kernel_send(connection, message.header, &message.body);
+}
+
+static void on_attributes(struct remote_fs *fs, const struct pushed_attributes *pushed)
+{
+	if (changes_directory(fs, pushed))
+		invalidate_overtaken_lookups(fs, pushed->nodeid);
+	update_listed_attributes(&fs->directories, pushed);
+	if (cache_pushed_attributes(&fs->inodes, pushed))
+		written_files_record_attributes(&fs->written, pushed);
+}
+
 static void on_blocks(struct remote_fs *fs, const struct message *message, const struct file_blocks *blocks)
 {
 	struct manifest *manifest = receive_blocks(&fs->manifests, message, blocks);
@@ -269,9 +308,7 @@ bool handle_server_message(void *receiver, const struct message *message, const 
 	case MESSAGE_INVALIDATE:
 		return on_invalidate(fs, body);
 	case MESSAGE_ATTRIBUTES:
-		update_listed_attributes(&fs->directories, body);
-		if (cache_pushed_attributes(&fs->inodes, body))
-			written_files_record_attributes(&fs->written, body);
+		on_attributes(fs, body);
 		return true;
 	case MESSAGE_HASHES:
 	case MESSAGE_BLOCK:

@@ -38,6 +38,27 @@ function takeTurns(first: string, local: string, second: string): string {
 
 const refuse = 'for i in 1 2 3 4; do mkdir d; done';
 
+/** Changes the directory `d` while other processes are refused its name, and counts the stale results. */
+const changeBesideRefusals = `import os
+def refuse(requests, responses):
+    while os.read(requests, 1) == b'1':
+        for _ in range(3):
+            try: os.mkdir('d')
+            except FileExistsError: pass
+        os.write(responses, b'.')
+    os._exit(0)
+helpers = [(os.pipe(), os.pipe()) for _ in range(3)]
+for requests, responses in helpers:
+    if os.fork() == 0: refuse(requests[0], responses[1])
+stale_count = 0
+for index in range(6000):
+    for requests, _ in helpers: os.write(requests[1], b'1')
+    (os.rmdir if index % 2 else os.mkdir)('d/e')
+    for _, responses in helpers: os.read(responses[0], 1)
+    stale_count += os.stat('d').st_nlink != 3 - index % 2
+for requests, _ in helpers: os.write(requests[1], b'0')
+print(stale_count)`;
+
 const scenarios: readonly Scenario[] = [
   {
     title: 'mkdir succeeds after a local rmdir',
@@ -64,6 +85,11 @@ const scenarios: readonly Scenario[] = [
       `${refuse}; cat seen; stat -c "%a %Y" d`,
     )}`,
     expected: '750\n711 5\n',
+  },
+  {
+    title: "a refusal in another process does not undo a command's own change",
+    script: `mount_tmpfs disk 1m; cd disk; mkdir d; $on python3 -IS - <<'END'\n${changeBesideRefusals}\nEND`,
+    expected: '0\n',
   },
   {
     title: 'a directory is a lock between two machines',
