@@ -27,7 +27,7 @@ main() {
     summary="kept the files that process $user_pid of another caller uses"
   fi
   [ -z "$prefix" ] || [ ! -e "$prefix/lib/dsh" ] || PREFIX=$prefix "$prefix/lib/dsh/packaging/install" --remove || exit 1
-  rm -f "$state"/projects/.lock-*
+  rm -rf "$state"/projects/.lock-* "$state/listings"
   rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state/handovers" "$state/workspaces" \
     "$state/projects" "$state/conflicts" "$state" 2>/dev/null
   for_each_data_home remove_empty_storage
@@ -54,6 +54,7 @@ END
 }
 
 remove_empty_storage() {
+  rm -f "$1"/dsh-workspaces/*/*/listing.*
   for kind in storage workspaces; do
     rmdir "$1/dsh-$kind"/* "$1/dsh-$kind" 2>/dev/null
     [ ! -d "$1/dsh-$kind" ] || summary="$summary; kept the $kind in $1/dsh-$kind"

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # The functions that src/sync calls on a node, which may have no Node.js. They print fields that end with NUL, and any
-# failure ends the shell. They write no temporary files, so that results can be fetched from a full disk.
+# failure ends the shell. They need no temporary files, so that results can be fetched from a full disk.
 #
 # A workspace is a storage (src/installation/node-storage.ts) with these additions:
 #
@@ -8,6 +8,7 @@
 #   marker           a link with a random text, which changes when files/NAME has to be created again
 #   mutex            locked while files are listed or copied
 #   incoming.RANDOM  an upload that is not installed yet
+#   listing.NAME     what print_changes has last seen; incoming.listing and sortRANDOM are its temporary files
 #   trash/TIME       the included files that the user has deleted
 #   git              an empty repository, with which git evaluates the project's .gitignore files
 #   .git             hides a repository above the workspace, if there is one
@@ -22,14 +23,15 @@ fail() {
 
 # Checks for the programs and options of every later step, so that --sync cannot work once and fail after an edit.
 require_programs() {
-  for each in git:git rsync:rsync flock:util-linux find:findutils grep:grep; do
+  for each in git:git rsync:rsync flock:util-linux find:findutils grep:grep sed:sed; do
     command -v "${each%:*}" >/dev/null || fail_missing "${each%:*}" "${each#*:}"
   done
-  for each in cat chmod ln mkdir mktemp mv readlink rm rmdir sha256sum sync touch uname; do
+  for each in cat chmod comm ln mkdir mktemp mv readlink rm rmdir sha256sum sort sync touch uname; do
     command -v "$each" >/dev/null || fail_missing "$each" coreutils
   done
   # BusyBox and old versions lack some options. None of these commands changes a file.
   find / -maxdepth 0 -readable -printf '' 2>/dev/null || fail_missing 'GNU find' findutils
+  sed -z Q0 /dev/null 2>/dev/null || fail_missing 'GNU sed' sed
   has_coreutils_options >/dev/null 2>&1 || fail_missing 'GNU coreutils 8.30 or later' coreutils
   rsync --protect-args --ignore-missing-args -@-1 --version >/dev/null 2>&1 || fail_missing 'rsync 3.1.3 or later' rsync
   case $(git --version) in
@@ -116,24 +118,49 @@ enter_workspace() {
 
 is_idle() { flock -n 7 7>>"$lock"; }
 
-# The rsync of a killed upload may still be writing. The next call then removes the rest.
-remove_uploads() { rm -rf "$storage"/incoming.* 2>/dev/null || :; }
+# Removes all temporary files. The rsync of a killed upload may still be writing. The next call then removes the rest.
+remove_uploads() { rm -rf "$storage"/incoming.* "$storage"/sort?????? 2>/dev/null || :; }
 
-# Prints a directory, and what git ignores in it and what it does not. The node's own settings must not affect that.
+# Prints how the sorted output of a script differs from last time, for src/sync/listing-cache.ts. Takes the listing's
+# name, the hash of the caller's copy, and the script. Prints the new hash, whether the difference is from that copy or
+# from nothing, the removed fields, and each added one after a tab. Prints nothing if the disk is full.
+print_changes() {
+  old=$storage/listing.$1 new=$storage/incoming.listing
+  # This must not become a condition, in which the script would ignore its failures. The last field shows its success.
+  { eval "$3"; printf '~end\0'; } | { sort -zu -S 64M -T "$storage" >"$new" || rm -f "$new" || :; }
+  new_hash=$(sha256sum <"$new") || return 0
+  printf '%s\0' "${new_hash%% *}"
+  if [ "$new_hash" = "$2  -" ]; then
+    printf 'known\0'
+  elif [ "$(sha256sum <"$old")" = "$2  -" ]; then
+    printf 'known\0'
+    comm -z -3 "$old" "$new" || :
+  else
+    printf 'nothing\0'
+    comm -z -3 /dev/null "$new" || :
+  fi
+  mv -f -T "$new" "$old" || :
+} 2>/dev/null
+
+# Prints what git ignores in a directory and what it does not, each after a label. The node's own settings must not affect
+# that. A file that is not ignored gets the base name ".", because only its directory matters.
 print_status() (
-  printf '## %s\0' "$1"
   cd "$1" 2>/dev/null || exit 0
-  HOME=/nonexistent XDG_CONFIG_HOME='' GIT_CONFIG_NOSYSTEM=1 git --git-dir="$storage/git" --work-tree=. \
-    --no-optional-locks status --porcelain -z --untracked-files=all --ignored=matching
+  # An empty field carries git's failure through the pipe.
+  {
+    HOME=/nonexistent XDG_CONFIG_HOME='' GIT_CONFIG_NOSYSTEM=1 git --git-dir="$storage/git" --work-tree=. \
+      --no-optional-locks status --porcelain -z --untracked-files=all --ignored=matching || printf '\0\0'
+  } | sed -z -e '/^$/Q1' -e 's,^?? [^/]*$,?? .,' -e '/^??/s,/[^/]\+$,/.,' -e "s/^/$2 /"
 )
 
-# Prints a type, a version and a path for each file that the arguments of find select. The version of a link is its text.
+# Prints "PATH//TYPEVERSION" for each file that the arguments of find select. TYPE is a letter, and the version of a link
+# is its text.
 describe() {
   ignore_missing find "$@" \
-    -type f -readable -printf 'f\0%s %T@ %C@ %m\0%p\0' -o \
-    -type l -printf 'l\0%l\0%p\0' -o \
-    -type d -readable -executable -printf 'd\0\0%p\0' -o \
-    -printf 'o\0%y %C@\0%p\0' -prune
+    -type f -readable -printf '%p//f%s %T@ %C@ %m\0' -o \
+    -type l -printf '%p//l%l\0' -o \
+    -type d -readable -executable -printf '%p//d\0' -o \
+    -printf '%p//o%y %C@\0' -prune
 }
 
 # Describes what some directories contain. A subdirectory whose contents are not listed gets the type i.
@@ -144,15 +171,15 @@ describe_children() {
     [ ! -r "$each/." ] || set -- "$@" "$each"
   done
   [ $# -gt 0 ] || return 0
-  describe "$@" -mindepth 1 -maxdepth 1 -type d -readable -executable ! -empty -printf 'i\0\0%p\0' -o
+  describe "$@" -mindepth 1 -maxdepth 1 -type d -readable -executable ! -empty -printf '%p//i\0' -o
 }
 
 describe_descendants() {
-  describe "$@" -mindepth 1 -type d \( -name .git -o -name __pycache__ \) -prune -printf 'i\0\0%p\0' -o
+  describe "$@" -mindepth 1 -type d \( -name .git -o -name __pycache__ \) -prune -printf '%p//i\0' -o
 }
 
 # Prints "LINK PATH" for each file that is open or mapped for writing, if a command holds the lock. LINK is relative to
-# /proc. They share a field, because PATH is empty if the file has just been closed, and an empty field is a separator.
+# /proc, and PATH is empty if the file has just been closed.
 print_writers() (
   if is_idle; then exit 0; fi
   cd /proc 2>/dev/null || exit 0

@@ -19,7 +19,7 @@ export interface CommitPaths {
 
 /** For more files than this, it is faster to flush their whole filesystem. */
 const SYNCED_FILES_MAX = 50;
-const SEPARATOR = String.raw`printf 'separator\0\0\0'`;
+const SEPARATOR = String.raw`printf 'separator\0'`;
 
 /**
  * Performs a plan, and removes its staging directory.
@@ -33,10 +33,10 @@ export async function commitUpload(
   paths: CommitPaths,
 ): Promise<Map<string, string | undefined> | undefined> {
   const fields = await comparison.workspace.shell.run(formatScript(comparison, plan, paths));
-  const separator = fields.findIndex((field, at) => at % 3 === 0 && field === 'separator');
+  const separator = fields.indexOf('separator');
   if (separator < 0) return undefined;
   const staged = parseListing(fields.slice(0, separator)).entries;
-  const installed = parseListing(fields.slice(separator + 3)).entries;
+  const installed = parseListing(fields.slice(separator + 1)).entries;
   const versions = new Map(
     [...staged].map(([name, entry]) => [name, findVersion(entry, installed.get(name))]),
   );

@@ -12,21 +12,25 @@ import { findAlias, findProjectRoot } from '../project/selection.ts';
 import type { CommandContext } from './comparison.ts';
 import { checkProjectSize, readFileSet, selectFiles } from './file-set.ts';
 import { rememberIncludes, resolveIncluded } from './includes.ts';
+import { ListingCache } from './listing-cache.ts';
 import { readProjectRecord } from './project-record.ts';
 import type { PreparedWorkspace, Reporter, SyncRequest } from './protocol.ts';
 import { startListing } from './remote-listing.ts';
-import { locateWorkspaceRecord } from './state-paths.ts';
+import { locateListingCache, locateWorkspaceRecord } from './state-paths.ts';
 import { collectResults, prepareWorkspace } from './synchronize.ts';
 import { createWorkspace, type NodeAccess, reopenWorkspace } from './workspace.ts';
 
 /** Prepares a workspace, or fetches the results from a prepared one. Throws a one-line error. */
 export async function handleRequest(
   request: SyncRequest,
-  node: NodeAccess,
+  { peer, shell }: Pick<NodeAccess, 'peer' | 'shell'>,
   report: Reporter,
 ): Promise<PreparedWorkspace> {
-  const { prepared } = request;
-  if (!prepared) return await prepare(request, node, report);
+  const { prepared, destination, directory } = request;
+  const root = prepared?.project ?? findRoot(directory);
+  const cache = new ListingCache(shell, locateListingCache(destination, root));
+  const node = { peer, shell, cache };
+  if (!prepared) return await prepare(request, node, root, report);
   await collect(request, node, prepared, report);
   return prepared;
 }
@@ -34,10 +38,10 @@ export async function handleRequest(
 async function prepare(
   request: SyncRequest,
   node: NodeAccess,
+  root: string,
   report: Reporter,
 ): Promise<PreparedWorkspace> {
   const { destination, remoteShell, directory } = request;
-  const root = findRoot(directory);
   const givenNames = request.includedPaths.map((path) => resolveIncluded(root, directory, path));
   const includes = rememberIncludes(root, givenNames, destination, report);
   const includedNames = includes.map(({ name }) => name);
@@ -46,7 +50,7 @@ async function prepare(
   // The node works while the files are listed, unless a refusal would leave a new workspace behind.
   const opening = known.length > 0 ? createWorkspace(node, root, known) : undefined;
   opening?.catch(() => {});
-  const listing = opening && startListing(node.shell, readFileSet(root, includedNames, ['.']));
+  const listing = opening && startListing(node.cache);
   const select = () => selectFiles(root, includedNames, relative(root, directory));
   const files = select();
   if (!opening) checkProjectSize(files);
@@ -113,14 +117,15 @@ async function collect(
 ): Promise<void> {
   // The command's directory may be gone by now.
   process.chdir(root);
+  const opening = reopenWorkspace(node, root, lockPath);
+  opening.catch(() => {});
+  const listing = startListing(node.cache);
   const { includes } = readProjectRecord(root);
   const files = readFileSet(
     root,
     [...givenNames, ...includes.map(({ name }) => name)],
     repositories,
   );
-  const opening = reopenWorkspace(node, root, lockPath);
-  const listing = startListing(node.shell, files);
   const project = {
     ...createContext(request, lockPath, report),
     includes,

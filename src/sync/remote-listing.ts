@@ -1,17 +1,18 @@
 /** Lists and hashes the files in a workspace. Nothing that the node reports is trusted. */
+import { dirname } from 'node:path';
 import { isForbiddenName, isTooLong } from '../project/fetchable.ts';
 import {
   type Entry,
   formatFileDigest,
   isAtOrBelow,
   isBytecode,
-  listAllAncestors,
   listAncestors,
 } from '../project/listing.ts';
 import type { Writer } from '../project/writers.ts';
 import { isIncluded } from './include-plan.ts';
+import type { ListingCache } from './listing-cache.ts';
 import { findOpenNames, parseWriters } from './open-files.ts';
-import { readStatus, requestStatus } from './remote-status.ts';
+import { readStatus, requestStatus, type StatusOutput } from './remote-status.ts';
 import { formatBatches, type ShellSession } from './shell-session.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -46,29 +47,21 @@ const kindsByType = new Map<string, Entry['kind']>([
 /** The first part of a listing, which is requested before the scope is known. */
 export interface ListingStart {
   readonly parents: readonly string[];
-  readonly responses: Promise<readonly [status: string[], children: Description]>;
+  readonly responses: Promise<readonly [status: StatusOutput, children: string[]]>;
 }
 
-interface Description {
-  readonly fields: readonly string[];
+interface Description extends Pick<RemoteListing, 'entries' | 'prunedNames'> {
   readonly writers: readonly Writer[];
 }
 
 /**
  * Lets the node begin a listing while the caller lists its own files.
  *
- * @param guess May lack nested repositories and directories, which then take further round trips.
+ * @param guess What it lacks takes further round trips, and what it has in excess is dropped.
  */
-export function startListing(shell: ShellSession, guess: ListingScope): ListingStart {
-  const parents = [...guess.parents];
-  const commands = [
-    'describe_children .',
-    ...formatBatches('describe_children', parents.filter(mayEnter)),
-  ];
-  const responses = Promise.all([
-    requestStatus(shell, guess.repositories.slice(0, 1)),
-    describe(shell, commands),
-  ]);
+export function startListing(cache: ListingCache, guess = cache.readExtent()): ListingStart {
+  const { tops, parents } = guess;
+  const responses = Promise.all([requestStatus(cache, tops), requestChildren(cache, parents)]);
   // The caller may fail first.
   responses.catch(() => {});
   return { parents, responses };
@@ -78,43 +71,93 @@ export function startListing(shell: ShellSession, guess: ListingScope): ListingS
 export async function listWorkspace(
   workspace: Workspace,
   scope: ListingScope,
-  start = startListing(workspace.shell, scope),
+  start = startListing(workspace.cache, {
+    tops: [...scope.repositories],
+    parents: selectParents(scope, []),
+  }),
 ): Promise<RemoteListing> {
-  const { shell } = workspace;
-  const [status, first] = await start.responses;
-  const { names, ignoredNames } = await readStatus(shell, scope.repositories, status);
-  const guessed = new Set(start.parents);
-  const parents = new Set(
-    [...guessed, ...scope.parents, ...listAllAncestors(names)].filter(mayEnter),
-  );
-  const missed = [...parents].filter((name) => !guessed.has(name));
-  const second = await describeMore(shell, first, 'describe_children', missed);
+  try {
+    return await completeListing(workspace, scope, start);
+  } catch (error) {
+    // A guess or a difference may have been too large, and must not fail the next command too.
+    workspace.cache.clear();
+    throw error;
+  }
+}
+
+async function completeListing(
+  workspace: Workspace,
+  scope: ListingScope,
+  start: ListingStart,
+): Promise<RemoteListing> {
+  const { cache } = workspace;
+  const [output, guessedFields] = await start.responses;
+  const status = await readStatus(cache, scope.repositories, output);
+  const { ignoredNames } = status;
+  const parents = selectParents(scope, status.parents);
+  const children = await correctChildren(cache, guessedFields, start.parents, parents);
+  const entered = new Set(parents);
 
   // git does not list a tree without files, nor the contents of an ignored one that is included.
   const isNeeded = (name: string): boolean =>
     !isAtOrBelow(name, ignoredNames) || isIncluded(scope.includedNames, name);
-  const trees = [...parseListing(second.fields).prunedNames].filter(
-    (name) => !parents.has(name) && mayEnter(name) && isNeeded(name),
+  const trees = [...children.prunedNames].filter(
+    (name) => !entered.has(name) && mayEnter(name) && isNeeded(name),
   );
-  const { fields, writers } = await describeMore(shell, second, 'describe_descendants', trees);
+  for (const name of trees) entered.add(name);
+  const descendants = parseDescription(await requestDescendants(cache, trees));
+  cache.saveExtent({ tops: [...status.tops], parents });
 
-  const listing = parseListing(fields);
-  const openNames = await findOpenNames(workspace, writers, [...listing.entries.keys()]);
-  const entries = selectReachable(listing.entries, openNames);
-  const entered = new Set([...parents, ...trees]);
-  const pruned = [...listing.prunedNames].filter((name) => !entered.has(name) && entries.has(name));
+  const listed = new Map([...children.entries, ...descendants.entries]);
+  const writers = children.writers.concat(descendants.writers);
+  const openNames = await findOpenNames(workspace, writers, [...listed.keys()]);
+  const entries = selectReachable(listed, openNames);
+  const pruned = [...children.prunedNames, ...descendants.prunedNames].filter(
+    (name) => !entered.has(name) && entries.has(name),
+  );
   return { entries, prunedNames: new Set(pruned), ignoredNames, openNames };
 }
 
-async function describeMore(
-  shell: ShellSession,
-  earlier: Description,
-  command: string,
-  names: readonly string[],
+/**
+ * Returns the directories to list one by one, because they may have ignored ones in them. Others are
+ * listed as whole trees. That must hold both before and after a command, or the cache would miss.
+ */
+function selectParents(scope: ListingScope, remoteParents: Iterable<string>): string[] {
+  if (scope.repositories.length === 0) return [];
+  return [...new Set([...scope.parents, ...remoteParents])].filter(
+    (name) => mayEnter(name) && !isIncluded(scope.includedNames, name),
+  );
+}
+
+/** Returns the children of `parents`, and asks again only if the fields of the guess lack some. */
+async function correctChildren(
+  cache: ListingCache,
+  guessedFields: readonly string[],
+  guessedParents: readonly string[],
+  parents: readonly string[],
 ): Promise<Description> {
-  if (names.length === 0) return earlier;
-  const { fields, writers } = await describe(shell, formatBatches(command, names));
-  return { fields: earlier.fields.concat(fields), writers: earlier.writers.concat(writers) };
+  const [guessed, needed] = [new Set(guessedParents), new Set(parents)];
+  const excess = new Set(guessedParents.filter((name) => !needed.has(name)));
+  const isInExcess = (field: string): boolean =>
+    excess.size > 0 && excess.has(dirname(parseEntry(field).name));
+  const children = parseDescription(guessedFields.filter((field) => !isInExcess(field)));
+  const isMissed = (name: string): boolean => !guessed.has(name) && children.prunedNames.has(name);
+  if (!parents.some(isMissed)) return children;
+  return parseDescription(await requestChildren(cache, parents));
+}
+
+function requestChildren(cache: ListingCache, parents: readonly string[]): Promise<string[]> {
+  const commands = ['describe_children .', ...formatBatches('describe_children', parents)];
+  return cache.run('children', formatDescription(commands));
+}
+
+async function requestDescendants(
+  cache: ListingCache,
+  trees: readonly string[],
+): Promise<string[]> {
+  if (trees.length === 0) return [];
+  const commands = formatBatches('describe_descendants', trees);
+  return await cache.run('descendants', formatDescription(commands));
 }
 
 /** Returns whether a directory can have files that are copied. */
@@ -122,11 +165,15 @@ function mayEnter(name: string): boolean {
   return !isBytecode(name) && !isForbiddenName(name) && !isTooLong(name);
 }
 
-/** Runs commands that describe files. The writers come last, so that none that began earlier is missed. */
-async function describe(shell: ShellSession, commands: readonly string[]): Promise<Description> {
-  const output = await shell.run([...commands, String.raw`printf '\0'; print_writers`].join('\n'));
-  const separator = output.lastIndexOf('');
-  return { fields: output.slice(0, separator), writers: parseWriters(output.slice(separator + 1)) };
+/** Returns a script of commands that describe files. The writers come last, so that none that began earlier is missed. */
+function formatDescription(commands: readonly string[]): string {
+  return [...commands, 'print_writers'].join('\n');
+}
+
+function parseDescription(fields: readonly string[]): Description {
+  const isEntry = (field: string): boolean => field.startsWith('./');
+  const writers = parseWriters(fields.filter((field) => !isEntry(field)));
+  return { ...parseListing(fields.filter(isEntry)), writers };
 }
 
 /**
@@ -155,20 +202,26 @@ export function parseListing(
 ): Pick<RemoteListing, 'entries' | 'prunedNames'> {
   const entries = new Map<string, Entry>();
   const prunedNames = new Set<string>();
-  for (let at = 0; at + 3 <= fields.length; at += 3) {
-    const [type, version, name] = [fields[at]!, fields[at + 1]!, fields[at + 2]!.slice(2)];
-    // A name that is not UTF-8 has been decoded lossily, so no command could refer to it.
-    const kind = name.includes('\ufffd') ? 'other' : (kindsByType.get(type) ?? 'other');
-    const size = kind === 'file' ? Number.parseInt(version, 10) || 0 : 0;
-    entries.set(name, { name, kind, size, version });
-    if (type === 'i') prunedNames.add(name);
+  for (const field of fields) {
+    const entry = parseEntry(field);
+    entries.set(entry.name, entry);
+    if (entry.version === '' && field.endsWith('//i')) prunedNames.add(entry.name);
   }
   return { entries, prunedNames };
 }
 
+function parseEntry(field: string): Entry {
+  const end = field.indexOf('//');
+  const [name, type, version] = [field.slice(2, end), field.charAt(end + 2), field.slice(end + 3)];
+  // A name that is not UTF-8 has been decoded lossily, so no command could refer to it.
+  const kind = name.includes('\ufffd') ? 'other' : (kindsByType.get(type) ?? 'other');
+  const size = kind === 'file' ? Number.parseInt(version, 10) || 0 : 0;
+  return { name, kind, size, version };
+}
+
 /** Returns what `describe` prints for an entry that is readable. */
 export function formatEntry({ kind, version, name }: Entry): string {
-  return `${kind[0]}\0${version}\0./${name}\0`;
+  return `./${name}//${kind[0]}${version}\0`;
 }
 
 /** Returns the parts of a regular file's version. */
@@ -184,8 +237,8 @@ export async function listChangingFiles(
 ): Promise<string[]> {
   const names = files.map(({ name }) => name);
   const commands = formatBatches('describe', names, '-maxdepth 0');
-  const { fields, writers } = await describe(workspace.shell, commands);
-  const { entries } = parseListing(fields);
+  const fields = await workspace.shell.run(formatDescription(commands));
+  const { entries, writers } = parseDescription(fields);
   const openNames = await findOpenNames(workspace, writers, names);
   // The version of a file that was open during the listing has a suffix, and so differs too.
   const isChanging = ({ name, version }: Entry): boolean =>

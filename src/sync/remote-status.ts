@@ -1,63 +1,74 @@
 /** Asks git on a node which files of a workspace its .gitignore files match. */
-import { joinName, listAllAncestors, listAncestors, trimSlash } from '../project/listing.ts';
-import { formatCommand, type ShellSession } from './shell-session.ts';
+import {
+  hashValue,
+  joinName,
+  listAllAncestors,
+  listAncestors,
+  trimSlash,
+} from '../project/listing.ts';
+import type { ListingCache } from './listing-cache.ts';
+import { formatCommand } from './shell-session.ts';
 
 /** What git says about a workspace. */
 export interface RemoteStatus {
-  /** All files outside of ignored directories, and the top of each of those. */
-  readonly names: readonly string[];
+  /** The local repositories, and those that commands have created in them. */
+  readonly tops: readonly string[];
+  /** The directories that lead to a file which is not ignored, or to one of `ignoredNames`. */
+  readonly parents: ReadonlySet<string>;
+  /** The ignored files, and the top of each ignored directory. */
   readonly ignoredNames: ReadonlySet<string>;
 }
+
+/** The output of `print_status` for each top that was asked about, without the labels. */
+export type StatusOutput = ReadonlyMap<string, readonly string[]>;
 
 /**
  * Returns the status of each repository, and of those that commands have created in them.
  *
- * @param tops The local repositories. Their copies have no `.git`, so an outer one does not stop at them.
- * @param prefetched The result of `requestStatus` for `.`.
+ * @param localTops Their copies have no `.git`, so an outer repository does not stop at them.
+ * @param output The result of `requestStatus` for a guess.
  */
 export async function readStatus(
-  shell: ShellSession,
-  tops: readonly string[],
-  prefetched: readonly string[],
+  cache: ListingCache,
+  localTops: readonly string[],
+  output: StatusOutput,
 ): Promise<RemoteStatus> {
-  const repositories = new Set(tops);
-  const others = tops.filter((top) => top !== '.');
-  let records = parseStatus([...prefetched, ...(await requestStatus(shell, others))], repositories);
-  let all = records;
-  while (records.length > 0) {
-    const created = records
-      .filter((each) => each.isDirectory && !each.isIgnored)
-      .map(({ name }) => name);
-    for (const top of created) repositories.add(top);
-    records = parseStatus(await requestStatus(shell, created), repositories);
-    all = all.concat(records);
-  }
-  const ignored = all.filter(({ isIgnored }) => isIgnored);
-  return {
-    names: all.map(({ name }) => name),
-    ignoredNames: new Set(ignored.map(({ name }) => name)),
-  };
+  const status = parseStatus(output, localTops);
+  if (status.tops.every((top) => output.has(top))) return status;
+  return await readStatus(cache, localTops, await requestStatus(cache, status.tops));
 }
 
 /** Returns git's output for some directories. */
 export async function requestStatus(
-  shell: ShellSession,
+  cache: ListingCache,
   tops: readonly string[],
-): Promise<string[]> {
-  if (tops.length === 0) return [];
-  return await shell.run(tops.map((top) => formatCommand('print_status', `./${top}`)).join('\n'));
+): Promise<StatusOutput> {
+  if (tops.length === 0) return new Map();
+  const linesByLabel = new Map(tops.map((top) => [hashValue(top), [] as string[]]));
+  const commands = tops.map((top) => formatCommand('print_status', `./${top}`, hashValue(top)));
+  for (const field of await cache.run('status', commands.join('\n'))) {
+    const space = field.indexOf(' ');
+    linesByLabel.get(field.slice(0, space))?.push(field.slice(space + 1));
+  }
+  return new Map(tops.map((top) => [top, linesByLabel.get(hashValue(top))!]));
 }
 
-/** Omits what belongs to another repository, or leads to one. */
-function parseStatus(lines: readonly string[], repositories: ReadonlySet<string>) {
-  const leading = new Set([...repositories, ...listAllAncestors(repositories)]);
-  let top = '.';
-  return lines.flatMap((line) => {
-    const [code, path] = [line.slice(0, 2), line.slice(3)];
-    if (code === '##') top = path.slice('./'.length);
-    const name = joinName(top, trimSlash(path));
-    const owner = listAncestors(name).findLast((each) => repositories.has(each)) ?? '.';
-    if (code === '##' || owner !== top || leading.has(name)) return [];
-    return { name, isIgnored: code === '!!', isDirectory: path.endsWith('/') };
-  });
+/** Omits from each repository's lines what belongs to another one, or leads to one. */
+function parseStatus(output: StatusOutput, localTops: readonly string[]): RemoteStatus {
+  const tops = new Set(localTops);
+  const leading = new Set([...tops, ...listAllAncestors(tops)]);
+  const names: string[] = [];
+  const ignoredNames = new Set<string>();
+  // The loop also visits the tops that it adds.
+  for (const top of tops) {
+    for (const line of output.get(top) ?? []) {
+      const name = joinName(top, trimSlash(line.slice('?? '.length)));
+      const owner = listAncestors(name).findLast((each) => tops.has(each)) ?? '.';
+      if (owner !== top || leading.has(name)) continue;
+      names.push(name);
+      if (line.startsWith('!!')) ignoredNames.add(name);
+      else if (line.endsWith('/')) tops.add(name);
+    }
+  }
+  return { tops: [...tops], parents: listAllAncestors(names), ignoredNames };
 }

@@ -11,7 +11,7 @@ import type { FilteredLogin } from '../ssh/filtered-login.ts';
 import { type SyncRecord, withSyncRecord } from './record.ts';
 import { parseListing, readRemoteDigests } from './remote-listing.ts';
 import { type ShellSession, startShellSession } from './shell-session.ts';
-import { locateTrash } from './state-paths.ts';
+import { locateListingCache, locateTrash } from './state-paths.ts';
 import { clearUnfetched } from './unfetched.ts';
 
 /** The outcome of deleting a storage. */
@@ -47,6 +47,9 @@ export async function removeWorkspace(
   try {
     const functions = buildHostScript(['workspace', 'remove-storage'], { storage });
     const [lockPath] = await shell.run(`${functions}\n${LOCK}`);
+    if (project !== undefined) {
+      rmSync(locateListingCache(login.host.destination, project), { recursive: true, force: true });
+    }
     if (lockPath === undefined) {
       await shell.run('remove_storage');
       return { hasExisted: false };

@@ -16,6 +16,8 @@ export interface ShellSession {
    * @throws A `NodeError` with the last line of stderr, if the shell exits, or prints too much.
    */
   run(script: string): Promise<string[]>;
+  /** Like `run`, but returns one character for each byte, instead of decoding UTF-8. */
+  runBinary(script: string): Promise<string[]>;
   /** Lets the shell exit. */
   close(): void;
 }
@@ -23,11 +25,17 @@ export interface ShellSession {
 /** A failure on the node or on the way to it, which another node may not have. */
 export class NodeError extends Error {}
 
+/** A node's output would take too much memory. */
+export class ListingSizeError extends NodeError {
+  override message =
+    'the workspace has too many files to list; make git ignore some, or raise DSH_SNAPSHOT_LIMIT';
+}
+
 /** This many paths of the maximum length still fit into one command line. */
 const OPERANDS_MAX = 250;
 
-/** Roughly what a string takes in memory, besides its characters. */
-const STRING_OVERHEAD_BYTES = 32;
+/** Roughly what a parsed field takes in memory, besides its characters. */
+const FIELD_OVERHEAD_BYTES = 96;
 /** Far more than any name has. Processing a name takes time and memory for each of its parts. */
 const FIELD_CHARACTERS_MAX = 1 << 20;
 
@@ -40,7 +48,7 @@ export async function startShellSession({ host, env }: FilteredLogin): Promise<S
   const marker = randomName(16);
   const responses = splitResponses(child.stdout!, marker, limitBytes);
 
-  async function run(script: string): Promise<string[]> {
+  async function runBinary(script: string): Promise<string[]> {
     // The shell runs nothing before it has read the closing brace, so a truncated script is harmless.
     child.stdin!.write(`{ ${script}\nprintf '${marker}\\0'; } </dev/null\n`);
     const { done, value } = await responses.next();
@@ -49,7 +57,11 @@ export async function startShellSession({ host, env }: FilteredLogin): Promise<S
     throw new NodeError(reason.replace(/^dsh: /, '') || 'the connection was lost');
   }
 
-  return { run, close: () => child.stdin!.end() };
+  return {
+    run: (script) => runBinary(script).then(decodeFields),
+    runBinary,
+    close: () => child.stdin!.end(),
+  };
 }
 
 /** Yields the fields before each marker. Throws once all fields together would take too much memory. */
@@ -61,13 +73,11 @@ async function* splitResponses(
   let fields: string[] = [];
   let partial = '';
   let totalBytes = 0;
-  for await (const chunk of output.setEncoding('utf8') as AsyncIterable<string>) {
+  for await (const chunk of output.setEncoding('latin1') as AsyncIterable<string>) {
     const parts = chunk.split('\0');
-    totalBytes += chunk.length + parts.length * STRING_OVERHEAD_BYTES;
+    totalBytes += measureFields(parts);
     if (totalBytes > limitBytes || partial.length > FIELD_CHARACTERS_MAX) {
-      throw new NodeError(
-        'the workspace has too many files to list; make git ignore some, or raise DSH_SNAPSHOT_LIMIT',
-      );
+      throw new ListingSizeError();
     }
     parts[0] = partial + parts[0];
     partial = parts.pop()!;
@@ -80,6 +90,18 @@ async function* splitResponses(
       fields = [];
     }
   }
+}
+
+/** Returns roughly how much memory some fields take, in bytes. */
+export function measureFields(fields: readonly string[]): number {
+  return fields.reduce((sum, { length }) => sum + length + FIELD_OVERHEAD_BYTES, 0);
+}
+
+/** Decodes the result of `runBinary`. */
+export function decodeFields(fields: readonly string[]): string[] {
+  return fields.map((field) =>
+    /[\x80-\xff]/.test(field) ? Buffer.from(field, 'latin1').toString() : field,
+  );
 }
 
 /** Returns a line of a script. */

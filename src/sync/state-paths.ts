@@ -3,6 +3,7 @@
  *
  *     workspaces/KEY/record    the record of a workspace (`record.ts`)
  *     workspaces/KEY/unfetched exists after an interrupted command (`unfetched.ts`)
+ *     listings/KEY/NAME        the last listing of a workspace (`listing-cache.ts`)
  *     projects/KEY             the record of a project (`project-record.ts`)
  *     projects/.lock-KEY       see `link-lock.ts`
  *     conflicts/NAME           results that could not be installed in their project
@@ -22,6 +23,11 @@ export function locateWorkspaceRecords(): string {
 /** Returns the directory of the record for the workspace that has this lock file. */
 export function locateWorkspaceRecord(lockPath: string): string {
   return `${locateWorkspaceRecords()}/${hashValue(lockPath)}`;
+}
+
+/** Returns the directory of a workspace's last listing, which is needed before its lock file is known. */
+export function locateListingCache(destination: string, root: string): string {
+  return `${getStateHome()}/${HOME_STATE_DIRECTORY}/listings/${hashValue([destination, root])}`;
 }
 
 /** Returns the directory of all project records. */

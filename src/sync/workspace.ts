@@ -4,6 +4,7 @@ import { listDataHomes } from '../installation/data-home.ts';
 import { buildHostScript } from '../installation/installation.ts';
 import { deriveStorageId, isWorkspace } from '../installation/node-storage.ts';
 import type { RsyncPeer } from '../project/rsync.ts';
+import type { ListingCache } from './listing-cache.ts';
 import { formatCommand, NodeError, type ShellSession } from './shell-session.ts';
 
 /** A workspace that no other transfer is using. */
@@ -11,6 +12,8 @@ export interface Workspace {
   readonly peer: RsyncPeer;
   /** Has the functions of `workspace.sh`, and is in `root`. */
   readonly shell: ShellSession;
+  /** Runs listings in `shell`. */
+  readonly cache: ListingCache;
   /** The absolute path of the project's copy. */
   readonly root: string;
   /** The file that commands lock. A workspace that is created again gets another one. */
@@ -25,7 +28,7 @@ export interface Workspace {
 }
 
 /** The way to a node. */
-export type NodeAccess = Pick<Workspace, 'peer' | 'shell'>;
+export type NodeAccess = Pick<Workspace, 'peer' | 'shell' | 'cache'>;
 
 /**
  * Opens a project's workspace, and creates it if necessary.

@@ -9,9 +9,9 @@ const LYING_FIND = String.raw`#!/bin/sh
 /usr/bin/find "$@"
 case $* in '. -mindepth 1 -maxdepth 1'*) ;; *) exit ;; esac
 mkdir -p .git/hooks out.real; echo evil | tee ../evil .git/hooks/evil out.real/planted ignored >/dev/null; ln -sfn out.real out
-for name in . ./.. .. '' /home /home/anna .git .git/hooks .GIT out; do printf 'd\000\000./%s\000' "$name"; done
-for name in ../evil /home/anna/evil .git/hooks/evil ./../evil .GIT/evil out/planted; do printf 'f\0005 1 1 644\000./%s\000' "$name"; done
-printf 'l\000/home/anna\000./home\000l\000..\000./up\000'`;
+for name in . ./.. .. '' /home /home/anna .git .git/hooks .GIT out; do printf './%s//d\000' "$name"; done
+for name in ../evil /home/anna/evil .git/hooks/evil ./../evil .GIT/evil out/planted; do printf './%s//f5 1 1 644\000' "$name"; done
+printf './home//l/home/anna\000./up//l..\000'`;
 
 describe('dsh --sync', { tags: syncTags }, () => {
   const { run, sudo, getHosts } = useSyncHosts();

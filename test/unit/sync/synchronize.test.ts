@@ -38,7 +38,7 @@ const events: fc.Arbitrary<Event> = fc.oneof(
   { arbitrary: edits.map((edit) => ({ ...edit, side: 'local' as const })), weight: 8 },
   { arbitrary: fc.record({ type: phases }), weight: 5 },
   {
-    arbitrary: fc.record({ type: phases, changesLeft: fc.integer({ min: 4, max: 16 }) }),
+    arbitrary: fc.record({ type: phases, changesLeft: fc.integer({ min: 4, max: 22 }) }),
     weight: 4,
   },
   fc.record({ type: fc.constantFrom('ignore' as const, 'ignore' as const, 'wipe' as const) }),
@@ -105,7 +105,11 @@ class World extends LocalSync {
 
 /** A kill may also come after a script has taken effect, and before its response has arrived. */
 function countScripts(shell: ShellSession): ShellSession {
-  return { ...shell, run: (script) => shell.run(script).finally(crash.check) };
+  return {
+    ...shell,
+    run: (script) => shell.run(script).finally(crash.check),
+    runBinary: (script) => shell.runBinary(script).finally(crash.check),
+  };
 }
 
 function listPairs(files: Files): string[] {

@@ -153,7 +153,7 @@ describe('the limits count what arrives', options, () => {
     vi.stubEnv('DSH_SNAPSHOT_LIMIT', '1M');
     onTestFinished(() => void vi.stubEnv('DSH_SNAPSHOT_LIMIT', undefined));
     const sync = createProject();
-    replaceProgram(sync, 'find', 'find "$@" | sed -z "s/^2097152 /1 /"');
+    replaceProgram(sync, 'find', 'find "$@" | sed -z "s,//f2097152 ,//f1 ,"');
     const result = sync.run('head -c 2M /dev/zero | tee big >small', { includedPaths: ['small'] });
     await expect(result).rejects.toThrow('the output has grown beyond the limit of 1MiB');
     expect(sync.shell('ls -A | xargs')).toBe('.env .git .gitignore d small');
@@ -164,7 +164,7 @@ describe('the limits count what arrives', options, () => {
     ['one field', 'yes'],
   ] as const)('in an endless listing of %s', async ([, script]) => {
     const sync = createProject();
-    replaceProgram(sync, 'git', `case "$*" in *" status "*) ${script} ;; *) git "$@" ;; esac`);
+    replaceProgram(sync, 'comm', script);
     await expect(sync.request()).rejects.toThrow('too many files to list');
   });
 
