@@ -2,9 +2,10 @@
  * The local record of a workspace. It is kept locally, because the node is not trusted. Losing it is
  * safe: files that differ then conflict.
  */
-import { closeSync, mkdirSync, openSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs';
 import { lockFile } from '../os/blocking-calls.ts';
-import { readText } from '../os/read-files.ts';
+import { randomName } from '../os/random-name.ts';
+import { listNames, readText } from '../os/read-files.ts';
 import { updateFile } from '../os/write-files.ts';
 import {
   type Base,
@@ -57,6 +58,14 @@ const emptyRecord: Omit<SyncRecord, 'directory' | 'base'> = {
   lastConflict: '',
 };
 
+/**
+ * The base that was last read or written. It is large and often unchanged, so it has a file of its own,
+ * which gets a new name with each change.
+ */
+let lastBase:
+  | { readonly directory: string; readonly name: string; readonly base: Base }
+  | undefined;
+
 /** Calls `use` with the record of the workspace that has this lock file. The record is locked meanwhile. */
 export async function withSyncRecord<Value>(
   lockPath: string,
@@ -68,8 +77,9 @@ export async function withSyncRecord<Value>(
   const lock = openSync(directory, 'r');
   try {
     lockFile(lock, 'exclusive', directory);
-    const stored = JSON.parse(readText(`${directory}/record`) ?? '{}');
-    return await use({ ...emptyRecord, ...stored, directory, base: parseBase(stored.base) });
+    const { baseName, ...stored } = JSON.parse(readText(`${directory}/record`) ?? '{}');
+    const base = baseName ? loadBase(directory, baseName) : parseBase(stored.base);
+    return await use({ ...emptyRecord, ...stored, directory, base });
   } finally {
     closeSync(lock);
   }
@@ -82,5 +92,25 @@ export function applyUpdates(record: SyncRecord, updates: readonly BaseUpdate[])
 
 /** Replaces the stored record durably. */
 export function saveRecord({ directory, base, ...rest }: SyncRecord): void {
-  updateFile(`${directory}/record`, JSON.stringify({ ...rest, base: serializeBase(base) }), 0o600);
+  const baseName = saveBase(directory, base);
+  updateFile(`${directory}/record`, JSON.stringify({ ...rest, baseName }), 0o600);
+  for (const name of listNames(directory)) {
+    if (name.startsWith('base.') && name !== baseName) rmSync(`${directory}/${name}`);
+  }
+}
+
+function loadBase(directory: string, name: string): Base {
+  if (lastBase?.directory === directory && lastBase.name === name) return lastBase.base;
+  const base = parseBase(JSON.parse(readText(`${directory}/${name}`) ?? '{}'));
+  lastBase = { directory, name, base };
+  return base;
+}
+
+/** Returns the name of a file that has a base, and writes one if necessary. */
+function saveBase(directory: string, base: Base): string {
+  if (lastBase?.directory === directory && lastBase.base === base) return lastBase.name;
+  const name = `base.${randomName(8)}`;
+  updateFile(`${directory}/${name}`, JSON.stringify(serializeBase(base)), 0o600);
+  lastBase = { directory, name, base };
+  return name;
 }

@@ -1,5 +1,5 @@
 /** Deletes a workspace for `dshctl clean`, unless that would destroy the only copy of a file. */
-import { existsSync, rmdirSync, rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
@@ -12,7 +12,6 @@ import { type SyncRecord, withSyncRecord } from './record.ts';
 import { parseListing, readRemoteDigests } from './remote-listing.ts';
 import { type ShellSession, startShellSession } from './shell-session.ts';
 import { locateListingCache, locateTrash } from './state-paths.ts';
-import { clearUnfetched } from './unfetched.ts';
 
 /** The outcome of deleting a storage. */
 export interface StorageRemoval {
@@ -59,9 +58,7 @@ export async function removeWorkspace(
     return await withSyncRecord(lockPath, async (record) => {
       if (!isForced) await checkSaved(shell, storage, project, record);
       await shell.run('cd /; remove_storage');
-      rmSync(`${record.directory}/record`, { force: true });
-      clearUnfetched(lockPath);
-      orUndefined(() => rmdirSync(record.directory));
+      rmSync(record.directory, { recursive: true, force: true });
       const trash = project && locateTrash(project);
       return { hasExisted: true, keptTrash: trash && existsSync(trash) ? trash : undefined };
     });

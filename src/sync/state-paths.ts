@@ -2,6 +2,7 @@
  * Names what `dsh --sync` keeps in the caller's state directory:
  *
  *     workspaces/KEY/record    the record of a workspace (`record.ts`)
+ *     workspaces/KEY/base.NAME the base that the record names
  *     workspaces/KEY/unfetched exists after an interrupted command (`unfetched.ts`)
  *     listings/KEY/NAME        the last listing of a workspace (`listing-cache.ts`)
  *     projects/KEY             the record of a project (`project-record.ts`)
