@@ -64,7 +64,8 @@ export function readEntry(root: string, name: string): Entry | undefined {
     return { name, kind: stats?.isDirectory() ? 'directory' : 'other', size: 0, version: '' };
   }
   const { size, mtimeMs, ctimeMs } = stats;
-  return { name, kind: 'file', size, version: `${size} ${mtimeMs} ${ctimeMs}` };
+  // A template would keep its parts, which take several times as much memory.
+  return { name, kind: 'file', size, version: [size, mtimeMs, ctimeMs].join(' ') };
 }
 
 /** Describes a file without following any link. Returns undefined if no directories lead to it. */

@@ -3,11 +3,15 @@
  * separate from the agent, which must never block on a file.
  */
 import { createInterface } from 'node:readline';
+import { setFlagsFromString } from 'node:v8';
 import { printLine } from '../os/streams/print.ts';
 import { handleRequest } from './handle-request.ts';
 import { createPeer } from './peer.ts';
 import type { PreparedWorkspace, Reporter, SyncEvent, SyncRequest } from './protocol.ts';
 import { NodeError, startShellSession } from './shell-session.ts';
+
+// By default, the heap grows to four times the live data, which doubles the peak for a large project.
+setFlagsFromString('--heap-growing-percent=20');
 
 const send = (event: SyncEvent): void => printLine(1, JSON.stringify(event));
 

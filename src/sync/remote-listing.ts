@@ -50,7 +50,9 @@ export interface ListingStart {
   readonly responses: Promise<readonly [status: StatusOutput, children: string[]]>;
 }
 
-interface Description extends Pick<RemoteListing, 'entries' | 'prunedNames'> {
+interface Description {
+  readonly entries: Map<string, Entry>;
+  readonly prunedNames: ReadonlySet<string>;
   readonly writers: readonly Writer[];
 }
 
@@ -108,10 +110,12 @@ async function completeListing(
   const descendants = parseDescription(await requestDescendants(cache, trees));
   cache.saveExtent({ tops: [...status.tops], parents });
 
-  const listed = new Map([...children.entries, ...descendants.entries]);
+  const { entries } = children;
+  for (const [name, entry] of descendants.entries) entries.set(name, entry);
   const writers = children.writers.concat(descendants.writers);
-  const openNames = await findOpenNames(workspace, writers, [...listed.keys()]);
-  const entries = selectReachable(listed, openNames);
+  const openNames = await findOpenNames(workspace, writers, [...entries.keys()]);
+  removeUnreachable(entries);
+  markOpen(entries, openNames);
   const pruned = [...children.prunedNames, ...descendants.prunedNames].filter(
     (name) => !entered.has(name) && entries.has(name),
   );
@@ -176,30 +180,27 @@ function parseDescription(fields: readonly string[]): Description {
   return { ...parseListing(fields.filter(isEntry)), writers };
 }
 
-/**
- * Omits what find has reached through a link. A write to a memory map need not change a file's times,
- * so an open file gets a version of its own, and is fetched again once it is closed.
- */
-function selectReachable(
-  entries: ReadonlyMap<string, Entry>,
-  openNames: ReadonlySet<string>,
-): Map<string, Entry> {
-  const reachable = new Map<string, Entry>();
+/** Removes what find has reached through a link. */
+function removeUnreachable(entries: Map<string, Entry>): void {
   const isDirectory = (name: string): boolean => entries.get(name)?.kind === 'directory';
-  for (const [name, entry] of entries) {
-    if (!listAncestors(name).every(isDirectory)) continue;
-    reachable.set(
-      name,
-      openNames.has(name) ? { ...entry, version: `${entry.version} open` } : entry,
-    );
+  for (const name of entries.keys()) {
+    if (!listAncestors(name).every(isDirectory)) entries.delete(name);
   }
-  return reachable;
+}
+
+/**
+ * Gives each open file a version of its own, so that it is fetched again once it is closed. A write to
+ * a memory map need not change a file's times.
+ */
+function markOpen(entries: Map<string, Entry>, openNames: ReadonlySet<string>): void {
+  for (const name of openNames) {
+    const entry = entries.get(name);
+    if (entry) entries.set(name, { ...entry, version: `${entry.version} open` });
+  }
 }
 
 /** Parses the output of `describe`. */
-export function parseListing(
-  fields: readonly string[],
-): Pick<RemoteListing, 'entries' | 'prunedNames'> {
+export function parseListing(fields: readonly string[]): Omit<Description, 'writers'> {
   const entries = new Map<string, Entry>();
   const prunedNames = new Set<string>();
   for (const field of fields) {

@@ -50,6 +50,7 @@ const OLDEST_WINDOW_US = 1_000_000;
  * the current time, and so is newer than the ignored outputs of a build too.
  */
 export function planTimes(copies: readonly TimedCopy[], anchors: readonly Anchor[]): TimePlan {
+  if (copies.length === 0) return { times: new Map(), unorderedNames: [] };
   const sorted = anchors.toSorted((a, b) => a.senderMs - b.senderMs || a.receiverMs - b.receiverMs);
   const times = matchAnchors(copies, sorted);
   const others = copies.filter(({ name }) => !times.has(name));

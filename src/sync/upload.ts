@@ -71,8 +71,8 @@ function listLocal({ record, local, policy, report }: Upload): UploadSides['loca
   const { common, rejected } = record.base;
   const isCurrent = ({ name, version }: Entry): boolean =>
     version === common.get(name)?.localVersion && !rejected.has(name);
-  const outdated = local.entries.filter((entry) => !isCurrent(entry));
-  const tree = { root: local.root, entries: outdated, directories: [], links: [] };
+  const outdated = new Set(local.entries.filter((entry) => !isCurrent(entry)));
+  const tree = { root: local.root, entries: [...outdated], directories: [], links: [] };
   const sendable = selectSendable(tree, policy);
   for (const notice of sendable.notices) report('notice', notice);
 
@@ -88,7 +88,7 @@ function listLocal({ record, local, policy, report }: Upload): UploadSides['loca
       size: 0,
       version: '',
     })),
-    ...local.entries.filter((entry) => isCurrent(entry) || digests.has(entry.name)),
+    ...local.entries.filter((entry) => !outdated.has(entry) || digests.has(entry.name)),
   ];
   return { entries: new Map(entries.map((entry) => [entry.name, entry])), digests };
 }
@@ -99,13 +99,14 @@ function listAbsent(
   present: ReadonlyMap<string, Entry>,
 ): string[] {
   const { common, rejected } = record.base;
+  const isAbsent = (name: string): boolean => !present.has(name) && !isForbiddenName(name);
   const known = [
-    ...[...common].map(([name, state]) => ({ name, kind: getKind(state) })),
-    ...[...rejected.keys()].flatMap((name) => remote.entries.get(name) ?? []),
+    ...[...common.keys()]
+      .filter(isAbsent)
+      .map((name) => ({ name, kind: getKind(common.get(name)!) })),
+    ...[...rejected.keys()].filter(isAbsent).flatMap((name) => remote.entries.get(name) ?? []),
   ];
-  const gone = known.filter(
-    (each) => !present.has(each.name) && !isForbiddenName(each.name) && isGone(local.root, each),
-  );
+  const gone = known.filter((each) => isGone(local.root, each));
   const excluded = findExcluded(local, remote, gone);
   const forced = new Set(record.forcedNames);
   return gone.map(({ name }) => name).filter((name) => !excluded.has(name) || forced.has(name));
