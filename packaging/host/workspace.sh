@@ -8,7 +8,8 @@
 #   marker           a link with a random text, which changes when files/NAME has to be created again
 #   mutex            locked while files are listed or copied
 #   incoming.RANDOM  an upload that is not installed yet
-#   listing.NAME     what print_changes has last seen; incoming.listing and sortRANDOM are its temporary files
+#   listing.*        the last scripts of print_changes, and their output
+#   sortRANDOM       a temporary file of that function, like incoming.listing
 #   trash/TIME       the included files that the user has deleted
 #   git              an empty repository, with which git evaluates the project's .gitignore files
 #   .git             hides a repository above the workspace, if there is one
@@ -122,17 +123,21 @@ is_idle() { flock -n 7 7>>"$lock"; }
 remove_uploads() { rm -rf "$storage"/incoming.* "$storage"/sort?????? 2>/dev/null || :; }
 
 # Prints how the sorted output of a script differs from last time, for src/sync/listing-cache.ts. Takes the listing's
-# name, the hash of the caller's copy, and the script. Prints the new hash, whether the difference is from that copy or
-# from nothing, the removed fields, and each added one after a tab. Prints nothing if the disk is full.
+# name, the hashes of the caller's copy and of the script, and the script itself if it is new. Prints the new hash,
+# whether the difference is from that copy or from nothing, the removed fields, and each added one after a tab. Prints
+# nothing if the script is unknown, or the disk is full.
 print_changes() {
-  old=$storage/listing.$1 new=$storage/incoming.listing
+  old=$storage/listing.$1 new=$storage/incoming.listing script=$storage/listing.$1.sh
+  [ $# -lt 4 ] || printf %s "$4" >"$script" || return 0
+  has_hash "$script" "$3" || return 0
   # This must not become a condition, in which the script would ignore its failures. The last field shows its success.
-  { eval "$3"; printf '~end\0'; } | { sort -zu -S 64M -T "$storage" >"$new" || rm -f "$new" || :; }
+  # shellcheck source=/dev/null
+  { . "$script"; printf '~end\0'; } | { sort -zu -S 64M -T "$storage" >"$new" || rm -f "$new" || :; }
   new_hash=$(sha256sum <"$new") || return 0
   printf '%s\0' "${new_hash%% *}"
   if [ "$new_hash" = "$2  -" ]; then
     printf 'known\0'
-  elif [ "$(sha256sum <"$old")" = "$2  -" ]; then
+  elif has_hash "$old" "$2"; then
     printf 'known\0'
     comm -z -3 "$old" "$new" || :
   else
@@ -141,6 +146,8 @@ print_changes() {
   fi
   mv -f -T "$new" "$old" || :
 } 2>/dev/null
+
+has_hash() { [ "$(sha256sum <"$1")" = "$2  -" ]; }
 
 # Prints what git ignores in a directory and what it does not, each after a label. The node's own settings must not affect
 # that. A file that is not ignored gets the base name ".", because only its directory matters.

@@ -32,21 +32,26 @@ export class ListingCache {
 
   /**
    * Runs a script like `ShellSession.run`, but returns its fields in any order, and perhaps without
-   * duplicates. The script must change nothing, and no field may be empty or start with a tab.
+   * duplicates. The script must change nothing. Its fields must start with a digit, a letter or a dot.
    */
   async run(name: ListingName, script: string): Promise<string[]> {
-    const known = orUndefined(() => readFileSync(`${this.#directory}/${name}`, 'latin1')) ?? '';
-    const command = formatCommand('print_changes', name, hashListing(known), script);
-    const [hash, ...changes] = await this.#shell.runBinary(command);
-    const listing = applyChanges(known, changes);
-    // If the script has failed, it now does so again with a message.
-    if (hashListing(listing) !== hash || !`\0${listing}`.endsWith(`\0${END}\0`)) {
+    const known = this.#read(name);
+    const scriptHash = hashText(script, 'utf8');
+    // A script may name thousands of directories, so the node keeps that too.
+    const isSent = this.#read(`${name}.sent`) === scriptHash;
+    const args = [name, hashText(known, 'latin1'), scriptHash, ...(isSent ? [] : [script])];
+    const response = await this.#shell.runBinary(formatCommand('print_changes', ...args));
+    const listing = reconstruct(known, response);
+    if (listing === undefined) {
+      this.#write(`${name}.sent`, '');
+      // This needs no disk. If the script has failed, it now does so with a message.
       return await this.#shell.run(script);
     }
 
     const fields = splitFields(listing).slice(0, -1);
     this.#checkSize(name, fields);
     if (listing !== known) this.#write(name, listing);
+    if (!isSent) this.#write(`${name}.sent`, scriptHash);
     return decodeFields(fields);
   }
 
@@ -72,6 +77,10 @@ export class ListingCache {
     if (totalBytes > readListingLimitBytes()) throw new ListingSizeError();
   }
 
+  #read(name: string): string {
+    return orUndefined(() => readFileSync(`${this.#directory}/${name}`, 'latin1')) ?? '';
+  }
+
   #write(name: string, contents: string | Buffer): void {
     try {
       mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
@@ -95,11 +104,19 @@ const extentSchema = v.object({ tops: v.array(v.string()), parents: v.array(v.st
 const END = '~end';
 
 /**
- * Applies the output of `print_changes` to a listing, which has sorted fields that end with NUL. Each
- * character is a byte, because names need not be UTF-8.
+ * Returns the listing that the output of `print_changes` stands for, or undefined if there is any doubt.
+ * A listing has sorted fields that end with NUL. Each character is a byte, as names need not be UTF-8.
  */
-function applyChanges(known: string, [base, ...changes]: readonly string[]): string {
-  const listing = base === 'known' ? known : '';
+function reconstruct(
+  known: string,
+  [hash, base, ...changes]: readonly string[],
+): string | undefined {
+  const listing = applyChanges(base === 'known' ? known : '', changes);
+  const isComplete = listing === `${END}\0` || listing.endsWith(`\0${END}\0`);
+  return isComplete && hashText(listing, 'latin1') === hash ? listing : undefined;
+}
+
+function applyChanges(listing: string, changes: readonly string[]): string {
   if (changes.length === 0) return listing;
   const removed = new Set(changes.filter((change) => !change.startsWith('\t')));
   const added = changes.filter((change) => change.startsWith('\t')).map((each) => each.slice(1));
@@ -111,6 +128,6 @@ function splitFields(listing: string): string[] {
   return listing.split('\0').slice(0, -1);
 }
 
-function hashListing(listing: string): string {
-  return createHash('sha256').update(listing, 'latin1').digest('hex');
+function hashText(text: string, encoding: BufferEncoding): string {
+  return createHash('sha256').update(text, encoding).digest('hex');
 }

@@ -74,7 +74,7 @@ export async function listWorkspace(
   workspace: Workspace,
   scope: ListingScope,
   start = startListing(workspace.cache, {
-    tops: [...scope.repositories],
+    tops: scope.repositories,
     parents: selectParents(scope, []),
   }),
 ): Promise<RemoteListing> {
@@ -108,7 +108,7 @@ async function completeListing(
   );
   for (const name of trees) entered.add(name);
   const descendants = parseDescription(await requestDescendants(cache, trees));
-  cache.saveExtent({ tops: [...status.tops], parents });
+  cache.saveExtent({ tops: status.tops, parents });
 
   const { entries } = children;
   for (const [name, entry] of descendants.entries) entries.set(name, entry);
@@ -128,9 +128,9 @@ async function completeListing(
  */
 function selectParents(scope: ListingScope, remoteParents: Iterable<string>): string[] {
   if (scope.repositories.length === 0) return [];
-  return [...new Set([...scope.parents, ...remoteParents])].filter(
-    (name) => mayEnter(name) && !isIncluded(scope.includedNames, name),
-  );
+  return [...new Set([...scope.parents, ...remoteParents])]
+    .filter((name) => mayEnter(name) && !isIncluded(scope.includedNames, name))
+    .sort();
 }
 
 /** Returns the children of `parents`, and asks again only if the fields of the guess lack some. */
@@ -160,7 +160,7 @@ async function requestDescendants(
   trees: readonly string[],
 ): Promise<string[]> {
   if (trees.length === 0) return [];
-  const commands = formatBatches('describe_descendants', trees);
+  const commands = formatBatches('describe_descendants', trees.toSorted());
   return await cache.run('descendants', formatDescription(commands));
 }
 

@@ -245,9 +245,11 @@ export const guides = {
   },
   sync: {
     'e2e/sync/rules': ALL,
+    'e2e/sync/traffic': ALL,
     'e2e/sync/writers': ['a descriptor'],
     'unit/project/local-files': ALL,
     'unit/sync/decisions': ALL,
+    'unit/sync/listing-cache': ALL,
     'unit/sync/local-run': ALL,
     'unit/sync/scenarios/clean': ALL,
     'unit/sync/scenarios/conflicts': ALL,

@@ -24,6 +24,7 @@ describe('dsh --sync', { tags: bareHostsTags }, () => {
 
   test.for([
     ['find', 'GNU find'],
+    ['sed', 'GNU sed'],
     ['touch', 'GNU coreutils'],
     ['sha256sum', 'GNU coreutils'],
     ['sync', 'GNU coreutils'],

@@ -1,5 +1,4 @@
 /** Tests that a node which runs any command, and lies about its files, stays inside the copied set. */
-import { writeFileSync } from 'node:fs';
 import { describe, expect, test, vi } from 'vitest';
 import type { ShellSession } from '../../../src/sync/shell-session.ts';
 import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
@@ -15,14 +14,8 @@ function createProject(script = ':'): LocalSync {
     `mkdir d; echo .env >.gitignore; echo key >d/.gitignore; echo secret | tee .env >d/key`,
   );
   sync.shell(script);
-  replaceProgram(sync, 'git', 'case "$*" in *" status "*) ;; *) git "$@" ;; esac');
+  sync.replaceProgram('git', 'case "$*" in *" status "*) ;; *) git "$@" ;; esac');
   return sync;
-}
-
-/** Replaces a program of the nodes with a script, in which its name means the real one. */
-function replaceProgram({ nodePrograms }: LocalSync, name: string, script: string): void {
-  const text = `#!/bin/sh\nPATH=\${PATH#*:}\n${script}\n`;
-  writeFileSync(`${nodePrograms}/${name}`, text, { mode: 0o755 });
 }
 
 const OWN_RULES = 'echo token >rules; echo secret >token';
@@ -153,7 +146,7 @@ describe('the limits count what arrives', options, () => {
     vi.stubEnv('DSH_SNAPSHOT_LIMIT', '1M');
     onTestFinished(() => void vi.stubEnv('DSH_SNAPSHOT_LIMIT', undefined));
     const sync = createProject();
-    replaceProgram(sync, 'find', 'find "$@" | sed -z "s,//f2097152 ,//f1 ,"');
+    sync.replaceProgram('find', 'find "$@" | sed -z "s,//f2097152 ,//f1 ,"');
     const result = sync.run('head -c 2M /dev/zero | tee big >small', { includedPaths: ['small'] });
     await expect(result).rejects.toThrow('the output has grown beyond the limit of 1MiB');
     expect(sync.shell('ls -A | xargs')).toBe('.env .git .gitignore d small');
@@ -164,21 +157,30 @@ describe('the limits count what arrives', options, () => {
     ['one field', 'yes'],
   ] as const)('in an endless listing of %s', async ([, script]) => {
     const sync = createProject();
-    replaceProgram(sync, 'comm', script);
+    sync.replaceProgram('comm', script);
     await expect(sync.request()).rejects.toThrow('too many files to list');
+  });
+
+  test('in a listing that grows with each command', async () => {
+    const sync = createProject();
+    // The caller would keep these, because it ignores the unknown labels.
+    const lines = `echo >>~/calls; seq -f 'label %.0f' $(($(wc -l <~/calls) * 400000)) | tr '\\n' '\\0'`;
+    sync.replaceProgram('sed', `case "$*" in *Q1*) ${lines} ;; esac`);
+    await sync.run(':');
+    await expect(sync.run(':')).rejects.toThrow('too many files to list');
   });
 
   test('in a short listing of very deep names', async () => {
     const sync = createProject();
     const names = String.raw`printf "?? %s/$(printf %0990d 0 | sed s,0,a/,g)f\0" $(seq 2000)`;
-    replaceProgram(sync, 'git', `case "$*" in *" status "*) ${names} ;; *) git "$@" ;; esac`);
+    sync.replaceProgram('git', `case "$*" in *" status "*) ${names} ;; *) git "$@" ;; esac`);
     await expect(sync.request()).rejects.toThrow('too many directories');
   });
 
   test('in an error message', async () => {
     const sync = createProject();
     const flood = 'head -c 600M /dev/zero >&2; printf "\\nlast\\n" >&2; exit 1';
-    replaceProgram(sync, 'git', `case "$*" in *" status "*) ${flood} ;; *) git "$@" ;; esac`);
+    sync.replaceProgram('git', `case "$*" in *" status "*) ${flood} ;; *) git "$@" ;; esac`);
     await expect(sync.request()).rejects.toThrow(/^last$/);
   });
 });
