@@ -51,6 +51,8 @@ const steps = fc.record({
   command: operations,
   node: fc.constantFrom('one', 'two'),
   includes: fc.constantFrom(false, false, false, true),
+  /** The directory whose cached listings get torn while the command runs. */
+  torn: fc.constantFrom('', '', '.local', 'nodes'),
 });
 type Step = typeof steps extends fc.Arbitrary<infer Value> ? Value : never;
 
@@ -125,7 +127,8 @@ function listEntries(root: string, prefix = ''): { name: string; stats: fs.BigIn
   });
 }
 
-async function runStep(world: World, { edits, command, node, includes }: Step): Promise<void> {
+async function runStep(world: World, step: Step): Promise<void> {
+  const { edits, command, node, includes, torn } = step;
   world.perform(edits, world.project);
   world.isIncluded ||= includes;
   const options = { node, includedPaths: includes ? ['out'] : [] };
@@ -135,6 +138,7 @@ async function runStep(world: World, { edits, command, node, includes }: Step): 
   );
 
   world.perform(command, prepared.directory);
+  if (torn) world.shell(`find ~/${torn} -path '*/listing*' -type f -exec truncate -s -5 {} +`);
   await world.request({ ...options, prepared });
   expect(world.describe(world.project), 'what it leaves').toEqual(world.describe(world.twin));
   expect(world.failures).toEqual([]);

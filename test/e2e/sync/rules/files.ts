@@ -163,7 +163,8 @@ export const cleaning: SyncCase[] = [
   ],
   [
     'and so does uninstall',
-    `$S true; dshctl uninstall | grep -c "kept the workspace for $PWD in pod:/root/"; on_pod ls`,
+    `$S true; dshctl uninstall | grep -c "kept the workspace for $PWD in pod:/root/"; on_pod ls
+    find ~/.local/state -name listings; on_pod 'find ../.. -name "listing.*"'`,
     '1 main.sh',
   ],
 ];

@@ -47,6 +47,7 @@ test.for([
   if (isDeleted) await removal;
   else await expect(removal).rejects.toThrow('only the node has');
   expect(existsSync(storage)).toBe(!isDeleted);
+  if (isDeleted) expect(sync.shell('find listings workspaces -mindepth 1', sync.state)).toBe('');
 });
 
 test(
