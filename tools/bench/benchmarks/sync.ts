@@ -9,6 +9,7 @@ import type { BenchContext } from '../context.ts';
 import { makeRow, type ResultRow } from '../result-row.ts';
 import { median } from '../statistics.ts';
 import { LINK_SETTLING_MS, startWorkloadLab, type WorkloadLab } from '../workload-lab.ts';
+import { benchNoOp } from './sync-no-op.ts';
 
 const SSH = 'ssh -o ControlPath=/tmp/master';
 const RSYNC = `rsync -az -e '${SSH}' --exclude={/.git,/build}`;
@@ -56,7 +57,10 @@ export async function benchSync(context: BenchContext): Promise<readonly ResultR
   const command = `-H h2 --sh '${install.command}'`;
   const scripts = { own: `dsh -q --sync ${command}`, other: `dsh ${command}` };
   const { own, other } = await timePairs(lab, 'install', scripts, context.fullOrQuick(3, 1));
-  return [...rows, makeRow(['sync', '`npm ci`, vpn'], own, 's', { 'the mount': other })];
+  rows.push(makeRow(['sync', '`npm ci`, vpn'], own, 's', { 'the mount': other }));
+
+  await lab.lab.host('h1').setLink('lan');
+  return [...rows, ...(await benchNoOp(context, lab, SSH))];
 }
 
 /** The root filesystem has Node.js, but no npm. */
