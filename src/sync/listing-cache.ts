@@ -32,7 +32,8 @@ export class ListingCache {
 
   /**
    * Runs a script like `ShellSession.run`, but returns its fields in any order, and perhaps without
-   * duplicates. The script must change nothing. Its fields must start with a digit, a letter or a dot.
+   * duplicates. The script must change nothing. Its fields must start with a digit, a letter or a dot,
+   * so that they differ from added ones, and precede `END`.
    */
   async run(name: ListingName, script: string): Promise<string[]> {
     const known = this.#read(name);

@@ -124,7 +124,7 @@ async function completeListing(
 
 /**
  * Returns the directories to list one by one, because they may have ignored ones in them. Others are
- * listed as whole trees. That must hold both before and after a command, or the cache would miss.
+ * listed as whole trees. The division must be the same before and after a command, for the cache.
  */
 function selectParents(scope: ListingScope, remoteParents: Iterable<string>): string[] {
   if (scope.repositories.length === 0) return [];
