@@ -37,22 +37,12 @@ export class ListingCache {
    */
   async run(name: ListingName, script: string): Promise<string[]> {
     const known = this.#read(name);
-    const scriptHash = hashText(script, 'utf8');
-    // A script may name thousands of directories, so the node keeps that too.
-    const isSent = this.#read(`${name}.sent`) === scriptHash;
-    const args = [name, hashText(known, 'latin1'), scriptHash, ...(isSent ? [] : [script])];
-    const response = await this.#shell.runBinary(formatCommand('print_changes', ...args));
-    const listing = reconstruct(known, response);
-    if (listing === undefined) {
-      this.#write(`${name}.sent`, '');
-      // This needs no disk. If the script has failed, it now does so with a message.
-      return await this.#shell.run(script);
-    }
+    const listing = known === '' ? undefined : await this.#requestChanges(name, script, known);
+    if (listing === undefined) return decodeFields(await this.#requestAll(name, script));
 
     const fields = splitFields(listing).slice(0, -1);
     this.#checkSize(name, fields);
     if (listing !== known) this.#write(name, listing);
-    if (!isSent) this.#write(`${name}.sent`, scriptHash);
     return decodeFields(fields);
   }
 
@@ -69,6 +59,31 @@ export class ListingCache {
   /** Deletes the copies, so that the next listing is a full one. */
   clear(): void {
     orUndefined(() => rmSync(this.#directory, { recursive: true }));
+  }
+
+  async #requestChanges(
+    name: ListingName,
+    script: string,
+    known: string,
+  ): Promise<string | undefined> {
+    const scriptHash = hashText(script, 'utf8');
+    // A script may name thousands of directories, so the node keeps that too.
+    const isSent = this.#read(`${name}.sent`) === scriptHash;
+    const args = [name, hashText(known, 'latin1'), scriptHash, ...(isSent ? [] : [script])];
+    const response = await this.#shell.runBinary(formatCommand('print_changes', ...args));
+    const listing = reconstruct(known, response);
+    this.#write(`${name}.sent`, listing === undefined ? '' : scriptHash);
+    return listing;
+  }
+
+  /** Runs the script itself, which needs no disk on the node, and reports any failure. */
+  async #requestAll(name: ListingName, script: string): Promise<string[]> {
+    const fields = await this.#shell.runBinary(script);
+    this.#checkSize(name, fields);
+    if (measureFields(fields) >= CACHED_BYTES_MIN) {
+      this.#write(name, joinRecords([...new Set(fields), END].sort()));
+    }
+    return fields;
   }
 
   /** Throws if the listings are too large. Small differences could otherwise add up to any size. */
@@ -100,6 +115,9 @@ export type ListingName = 'status' | 'children' | 'descendants';
 export type ListingExtent = Infer<typeof extentSchema>;
 
 const extentSchema = v.object({ tops: v.array(v.string()), parents: v.array(v.string()) });
+
+/** About 200 files. Sending fewer takes less time than the processes that compute a difference. */
+const CACHED_BYTES_MIN = 32_000;
 
 /** The last field of a listing whose script has succeeded. */
 const END = '~end';

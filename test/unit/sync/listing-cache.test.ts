@@ -13,6 +13,9 @@ import { LocalSync, type SyncOptions, useLocalSync } from '../../fixtures/local-
 const RUNS = Number(process.env['DSH_TEST_SYNC_RUNS'] ?? 25);
 const options = { tags: ['slow', 'rsync'], timeout: 60_000 + RUNS * 20_000 };
 
+/** Creates enough files in the working directory for a listing to be cached. */
+const PAD = 'touch $(seq -f pad%g 400)';
+
 useLocalSync();
 
 /** Runs a command, and returns how many characters the node's shell has printed and been sent. */
@@ -48,8 +51,8 @@ describe('the traffic follows the changes', options, () => {
     const sync = new LocalSync();
     sync.shell(setup);
     expect((await measure(sync, ':', { includedPaths })).received).toBeGreaterThan(40_000);
-    const { received, sent } = await measure(sync, ':');
-    expect(Math.max(received, sent)).toBeLessThan(2000);
+    expect((await measure(sync, ':')).received).toBeLessThan(2000);
+    expect((await measure(sync, ':')).sent).toBeLessThan(2000);
 
     sync.shell('echo 1 >d/edit');
     expect((await measure(sync, 'mkdir d/new; cp d/edit d/new')).received).toBeLessThan(4000);
@@ -71,7 +74,8 @@ describe('a failure on the node removes nothing', options, () => {
     ['sed', '*Q1*'],
   ] as const)('in %s', async ([program, pattern]) => {
     const sync = new LocalSync();
-    sync.shell('mkdir d; touch a d/b');
+    sync.shell(`mkdir d; touch a d/b; ${PAD}`);
+    await sync.run(':');
     const prepared = await sync.request();
     const failure = 'echo broken >&2; exit 2';
     sync.replaceProgram(program, `case "$*" in ${pattern}) ${failure} ;; esac; ${program} "$@"`);
@@ -150,6 +154,8 @@ test('a listing through the cache equals a full one', options, async () => {
     const sync = new LocalSync();
     sync.shell('mkdir ~/caches; printf "%s\\n" /out /data "*.o" >.gitignore');
     const { directory, lockPath } = await sync.request();
+    sync.shell(`${PAD}; mkdir data; cd data; ${PAD}`, directory);
+    for (const caller of ['first', 'first', 'second']) await list(sync, lockPath, caller);
     for (const { changes, accident, fileIndex, fault, caller } of history) {
       const lines = changes.map(([change, name]) => `name=$(printf '${name}'); ${change}`);
       const files = sync.shell(`find ~/caches ${dirname(lockPath)}/listing.* -type f`).split('\n');

@@ -51,8 +51,8 @@ const steps = fc.record({
   command: operations,
   node: fc.constantFrom('one', 'two'),
   includes: fc.constantFrom(false, false, false, true),
-  /** The directory whose cached listings get torn while the command runs. */
-  torn: fc.constantFrom('', '', '.local', 'nodes'),
+  /** Whose cached listings get damaged while the command runs. */
+  damaged: fc.constantFrom('nobody', 'caller', 'node'),
 });
 type Step = typeof steps extends fc.Arbitrary<infer Value> ? Value : never;
 
@@ -128,7 +128,7 @@ function listEntries(root: string, prefix = ''): { name: string; stats: fs.BigIn
 }
 
 async function runStep(world: World, step: Step): Promise<void> {
-  const { edits, command, node, includes, torn } = step;
+  const { edits, command, node, includes, damaged } = step;
   world.perform(edits, world.project);
   world.isIncluded ||= includes;
   const options = { node, includedPaths: includes ? ['out'] : [] };
@@ -138,7 +138,8 @@ async function runStep(world: World, step: Step): Promise<void> {
   );
 
   world.perform(command, prepared.directory);
-  if (torn) world.shell(`find ~/${torn} -path '*/listing*' -type f -exec truncate -s -5 {} +`);
+  if (damaged === 'caller') world.damageListings();
+  if (damaged === 'node') world.shell('find ~/nodes -name "listing.*" -exec truncate -s -5 {} +');
   await world.request({ ...options, prepared });
   expect(world.describe(world.project), 'what it leaves').toEqual(world.describe(world.twin));
   expect(world.failures).toEqual([]);

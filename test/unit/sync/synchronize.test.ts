@@ -163,6 +163,7 @@ test('neither side loses work, and the next command works', options, async () =>
   const property = fc.asyncProperty(histories, async (history) => {
     const world = new World();
     await world.sync({ type: 'prepare' });
+    world.damageListings();
     for (const event of history) {
       if (event.type === 'prepare' || event.type === 'collect') {
         counts[await syncSafely(world, event)] += 1;

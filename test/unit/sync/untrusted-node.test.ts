@@ -87,6 +87,7 @@ describe('a result never widens the set', options, () => {
         fetched ??= sync.request({ prepared });
         return fetched.then(() => shell.run(script));
       },
+      runBinary: (script) => fetched!.then(() => shell.runBinary(script)),
     });
     expect(await sync.run('grep -rs secret . || :', { node: 'two', wrapShell })).toBe('');
     expect(sync.shell('readlink e')).toBe('d');
@@ -157,7 +158,7 @@ describe('the limits count what arrives', options, () => {
     ['one field', 'yes'],
   ] as const)('in an endless listing of %s', async ([, script]) => {
     const sync = createProject();
-    sync.replaceProgram('comm', script);
+    sync.replaceProgram('find', `case "$*" in *-mindepth*) ${script} ;; *) find "$@" ;; esac`);
     await expect(sync.request()).rejects.toThrow('too many files to list');
   });
 
