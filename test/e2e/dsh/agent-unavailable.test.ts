@@ -5,7 +5,10 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { waitForExit, prepareClient } from '../../native/client/client.ts';
 import { killAgents, findAgents } from '../../native/client/running-agents.ts';
+import { setup as buildPrograms } from '../../native/program.ts';
 
+// Unless native tests run too, nothing else builds the sanitized client.
+buildPrograms();
 const dsh = await prepareClient();
 
 /** Starts a command, and returns when the client has said that it is waiting. */
