@@ -14,15 +14,15 @@ export default function testDelayNotices(lab: ScenarioLab): void {
   async function runOn(link: LinkName, script: string): Promise<string> {
     await lab.runThroughDsh(`$on bash -c 'chmod 755 .; flock . cksum </dev/null; sleep 0'`);
     await lab.hosts.lab.host('h1').setLink(link);
-    return lab.runThroughDsh(script);
+    return lab.runThroughDsh(script, { hasDelayNotices: true });
   }
 
   describe('a notice', { tags: ['tap-devices'] }, () => {
     afterEach(() => lab.hosts.lab.host('h1').setLink('none'));
 
     test('names the remedy for many changes, once, and not to a command alongside', async () => {
-      const script = `$on bash -c 'read' < <(sleep 1; wait_for test -e done; echo) 2>other &
-        $on bash -c '${CHANGE}; ${CHANGE}'; touch done; wait $!; cat other`;
+      const script = `$on bash -c 'read' < <(sleep 1; wait_for test -e done; echo) &
+        $on bash -c '${CHANGE}; ${CHANGE}'; touch done; wait $!`;
       expect(await runOn('vpn', script)).toMatch(CHANGES_NOTICE);
     });
 
