@@ -226,6 +226,8 @@ export const guides = {
       '-v ends with the round trips',
       'mkdir -p of an absolute path',
       'mkdir succeeds after',
+      'a refusal does not bring back old attributes',
+      'the file server frees a directory',
     ],
     'native/fs/server/listings': ['small files are prefetched'],
     'e2e/filesystem/node-storage': ['is created on first use', 'is deleted only by name'],
