@@ -70,6 +70,11 @@ export const grantedGpuSchema = v.object({
   share: v.exactOptional(v.object({ bytes: nonNegative, capacityBytes: nonNegative })),
 });
 
+/** Returns a GPU's name, such as `h2/gpu3`. It must not look like a job ID, such as `h2:3`. */
+export function formatGpuName(node: string, index: number): string {
+  return `${node}/gpu${index}`;
+}
+
 /** Bytes per MiB, the granularity of GPU shares. */
 export const MEBIBYTE = 2 ** 20;
 

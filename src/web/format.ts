@@ -1,6 +1,6 @@
 /** Formats metrics, nodes and jobs for display. */
 import prettyBytes from 'pretty-bytes';
-import { formatSeconds } from '../core/text/quantity.ts';
+import { formatPercent, formatSeconds } from '../core/text/quantity.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { downStates, type NodeStatus } from '../core/wire/node-status.ts';
 import { isUsable } from './model.ts';
@@ -29,17 +29,12 @@ export function formatBytes(bytes: number): string {
   return Number.isFinite(bytes) ? prettyBytes(bytes, { binary: true }) : '-';
 }
 
-/** Formats a fraction from 0 to 1 as a percentage. */
-export function formatPercent(fraction: number): string {
-  return `${Math.round(fraction * 100)}%`;
-}
-
 /** Formats a count with a noun, such as `1 job` or `1,000 nodes`. */
 export function formatCount(count: number, singular: string): string {
   return `${formatCpus(count)} ${singular}${count === 1 ? '' : 's'}`;
 }
 
-export { formatSeconds };
+export { formatPercent, formatSeconds };
 
 /** Describes a node in short phrases. */
 export function listNodeFacts(node: NodeStatus): string[] {

@@ -1,5 +1,5 @@
 /** The node and GPU tables. */
-import type { Gpu } from '../core/gpus.ts';
+import { formatGpuName, type Gpu } from '../core/gpus.ts';
 import { formatRtt } from '../core/text/quantity.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { NodeLink, Section } from './components.tsx';
@@ -63,7 +63,7 @@ function metricColumn(
 /** The GPUs and their holders, or nothing if no node has a GPU. */
 export function GpuSection({ nodes }: Pick<Model, 'nodes'>) {
   const rows = nodes.flatMap(({ name, gpus = [] }) =>
-    gpus.map((gpu) => ({ ...gpu, node: name, label: `${name}:${gpu.index}` })),
+    gpus.map((gpu) => ({ ...gpu, node: name, label: formatGpuName(name, gpu.index) })),
   );
   if (rows.length === 0) return null;
   return (

@@ -1,6 +1,9 @@
 /** Builds the daemon's job list from its own placements and the published detached jobs. */
 import type { DaemonState } from '../state/daemon-state.ts';
 import type { JobReport } from '../wire/control-report.ts';
+import { defaultConstraints } from '../wire/constraints.ts';
+import { listNodeStatuses } from '../placement/responses.ts';
+import { isHoldingGpus, withGpuUtilization } from '../jobs/job-gpus.ts';
 import { orderJobs } from '../jobs/job-order.ts';
 import { listPlacements } from '../jobs/job-registry.ts';
 import { isForeground, jobKey } from '../jobs/job-state.ts';
@@ -20,10 +23,17 @@ export function buildJobList(state: DaemonState, nowMs: number): JobReport[] {
       rows.set(key, { ...placement, ...(pending && { reason: `waiting for ${pending.reason}` }) });
     }
   }
-  return orderJobs([...rows.values()]);
+  return orderJobs(addGpuUtilization(state, [...rows.values()], nowMs));
 }
 
 /** Adds what only the daemon knows about a detached job. */
-function withPlacement(row: JobReport, { job, pid, disconnectedSecondsAgo }: JobReport): JobReport {
-  return { ...row, job, pid, disconnectedSecondsAgo };
+function withPlacement(row: JobReport, placement: JobReport): JobReport {
+  const { job, pid, gpuIndexes, disconnectedSecondsAgo } = placement;
+  return { ...row, job, pid, gpuIndexes, disconnectedSecondsAgo };
+}
+
+function addGpuUtilization(state: DaemonState, jobs: JobReport[], nowMs: number): JobReport[] {
+  const request = { client: 0, constraints: defaultConstraints };
+  const nodes = jobs.some(isHoldingGpus) ? listNodeStatuses(state, request, nowMs) : [];
+  return jobs.map((job) => withGpuUtilization(job, nodes));
 }

@@ -25,6 +25,7 @@ interface RegisteredJob {
   readonly label: JobLabel;
   readonly cpus: number;
   readonly gpus?: number | undefined;
+  readonly gpuIndexes?: readonly number[] | undefined;
   readonly placedMs: number;
   startedMs?: number | undefined;
   /** When the current outage began. Undefined while the job is connected. */
@@ -43,12 +44,14 @@ export function createJobRegistry(): JobRegistry {
 /** Adds a placed or pending job, replacing any entry with the same ID but keeping its GPUs. */
 export function registerJob(
   { unfinished }: JobRegistry,
-  placed: Pick<RegisteredJob, 'job' | 'id' | 'node' | 'cpus' | 'gpus' | 'placedMs'>,
+  placed: Pick<RegisteredJob, 'job' | 'id' | 'node' | 'cpus' | 'gpus' | 'gpuIndexes' | 'placedMs'>,
   label: JobLabel = noLabel,
 ): void {
   if (label.isInternal) return;
-  const gpus = placed.gpus || unfinished.get(placed.job)?.gpus;
-  unfinished.set(placed.job, { label, ...placed, gpus });
+  const previous = unfinished.get(placed.job);
+  const gpuIndexes = placed.gpuIndexes ?? previous?.gpuIndexes;
+  const gpus = gpuIndexes?.length || placed.gpus || previous?.gpus;
+  unfinished.set(placed.job, { label, ...placed, gpus, gpuIndexes });
 }
 
 /** Records a job's process ID and, on the first call, its start time. Ignores unknown jobs. */
@@ -91,7 +94,7 @@ export function listPlacements({ unfinished, finished }: JobRegistry, nowMs: num
 const noLabel: JobLabel = { user: '', command: '' };
 
 function toJobReport(entry: RegisteredJob, nowMs: number): JobReport {
-  const { job, node, cpus, gpus, placedMs, outcome, pid } = entry;
+  const { job, node, cpus, gpus, gpuIndexes, placedMs, outcome, pid } = entry;
   const { detached, ...label } = entry.label;
   const secondsAgo = (ms: number | undefined) => (ms === undefined ? ms : (nowMs - ms) / 1000);
   return completeReport({
@@ -102,6 +105,7 @@ function toJobReport(entry: RegisteredJob, nowMs: number): JobReport {
     ...label,
     cpus,
     gpus,
+    gpuIndexes,
     placedSecondsAgo: (nowMs - placedMs) / 1000,
     startedSecondsAgo: secondsAgo(entry.startedMs),
     disconnectedSecondsAgo: secondsAgo(entry.disconnectedMs),

@@ -29,6 +29,28 @@ export function jobKey({ user, id }: Pick<JobReport, 'user' | 'id'>): string {
   return `${user}/${id}`;
 }
 
+/**
+ * Returns a job as `viewer` must see it in order to type its IDs. Each user numbers their own
+ * detached jobs, so those of other users get their owner as a prefix, as in `ben/41`.
+ *
+ * @param viewer The user who reads the ID. If that is unknown, every detached job gets the prefix.
+ */
+export function qualifyForViewer<Job extends JobReport>(job: Job, viewer: string | undefined): Job {
+  return isForeground(job) || job.user === viewer ? job : prefixJobIds(job, `${job.user}/`);
+}
+
+/** Matches the ID in a pending reason such as `waiting for job 17`, and each in `afterok:1:2_3`. */
+const REASON_ID_PATTERN = /(?<=^waiting for job |\bafter[a-z]*(?::[\d_*]+)*:)(?=\d)/g;
+
+/** Puts a prefix such as `newton:` before a job's ID, and before the IDs of the jobs that it waits for. */
+export function prefixJobIds<Job extends JobReport>(job: Job, prefix: string): Job {
+  return {
+    ...job,
+    id: `${prefix}${job.id}`,
+    reason: job.reason?.replaceAll(REASON_ID_PATTERN, prefix),
+  };
+}
+
 /** Counts the jobs in a state, including each task of an array. */
 export function countJobs(jobs: readonly JobReport[], state: JobReport['state']): number {
   const matching = jobs.filter((job) => job.state === state);

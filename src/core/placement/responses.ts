@@ -46,7 +46,9 @@ export function recordPlacement(
   state.clients.get(client)?.jobs.add(job);
   const allocation = assignLockId(state, job, constraints);
   const { lockId } = allocation;
-  registerJob(state.registry, { job, node: name, cpus: constraints.cpus, placedMs }, label);
+  const gpuIndexes = granted?.gpus?.map(({ index }) => index);
+  const entry = { job, node: name, cpus: constraints.cpus, gpuIndexes, placedMs };
+  registerJob(state.registry, entry, label);
 
   const isLocal = nodeIndex === state.selfIndex;
   const isolation = isLocal ? explainIsolation(context, client, constraints) : undefined;

@@ -1,6 +1,6 @@
 /** Formats pending reasons: the text that tells users why a job has not started. */
 import type { Context, DaemonState } from '../state/daemon-state.ts';
-import { type Gpu, shareableBytes } from '../gpus.ts';
+import { formatGpuName, type Gpu, shareableBytes } from '../gpus.ts';
 import { describeForeignJobs, listForeignJobs } from '../load/foreign-jobs.ts';
 import { formatCount, formatDuration, formatSize } from '../text/quantity.ts';
 import { listNodeGpus } from '../load/free-resources.ts';
@@ -87,7 +87,9 @@ export function listHolders(
   const foreignHolders = listForeignHolders(state, nodeIndexes);
   if (resources.gpus > 0) {
     const gpus = nodeIndexes.flatMap((nodeIndex, at) =>
-      listNodeGpus(state, nodeIndex).map((gpu) => `${names[at]}:${gpu.index} ${describeGpu(gpu)}`),
+      listNodeGpus(state, nodeIndex).map(
+        (gpu) => `${formatGpuName(names[at]!, gpu.index)} ${describeGpu(gpu)}`,
+      ),
     );
     return shorten([...gpus, ...foreignHolders], LISTED_HOLDERS_MAX);
   }

@@ -89,3 +89,8 @@ export function parseSizeBytes(text: string): number | undefined {
 export function formatCount(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
+
+/** Formats a fraction from 0 to 1 as a whole percentage, such as `83%`. */
+export function formatPercent(fraction: number): string {
+  return `${Math.round(fraction * 100)}%`;
+}

@@ -4,6 +4,7 @@
  */
 import * as v from 'valibot';
 import { type Infer, nonNegative, unsigned } from '../schema.ts';
+import { GPUS_MAX } from './gpu-list.ts';
 import { costSchema, costTermsSchema } from './node-status.ts';
 import { refusalKinds } from './packet.ts';
 import { constraintsSchema } from './constraints.ts';
@@ -61,6 +62,14 @@ export const jobReportSchema = v.pipe(
     clientUid: optionalField(unsigned, 'User ID of the submitter, as the kernel reports it.'),
     cpus: v.pipe(nonNegative, v.description('CPUs reserved for the job.')),
     gpus: optionalField(nonNegative, 'GPUs reserved for the job.'),
+    gpuIndexes: optionalField(
+      v.pipe(v.array(unsigned), v.maxLength(GPUS_MAX)),
+      'Which GPUs of its node the job has been given.',
+    ),
+    gpuUtilization: optionalField(
+      nonNegative,
+      "Mean utilization of a running job's GPUs, from 0 to 1. That of a shared GPU includes other jobs.",
+    ),
     placedSecondsAgo: v.pipe(
       nonNegative,
       v.description('Time since placement or queueing; for a detached job, since submission.'),

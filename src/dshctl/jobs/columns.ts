@@ -1,6 +1,6 @@
 /** The columns of the job tables in `dshctl jobs` and `dshctl top`. */
 import { elapsedSeconds } from '../../core/jobs/job-state.ts';
-import { formatCpus, formatSeconds, formatSize } from '../../core/text/quantity.ts';
+import { formatCpus, formatPercent, formatSeconds, formatSize } from '../../core/text/quantity.ts';
 import { type Color, type TextColumn, truncateText } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { formatTimeOfDay } from '../../cli/output.ts';
@@ -43,9 +43,15 @@ const elapsedColumn: Column = {
   text: (job) => formatSeconds(elapsedSeconds(job)),
 };
 const commandColumn: Column = { title: 'command', text: commandText };
+const gpuUtilizationColumn = numberColumn('gpu%', 'gpuUtilization', formatPercent, 0);
 
-/** The columns for running and pending jobs. */
-export const unfinishedColumns: readonly Column[] = [
+/** Returns the columns for running and pending jobs. `gpu%` appears only if one of them has GPUs. */
+export function listUnfinishedColumns(jobs: readonly JobReport[]): readonly Column[] {
+  const hasGpus = jobs.some(({ gpus }) => gpus);
+  return unfinishedColumns.filter((column) => hasGpus || column !== gpuUtilizationColumn);
+}
+
+const unfinishedColumns: readonly Column[] = [
   idColumn,
   userColumn,
   stateColumn,
@@ -53,6 +59,7 @@ export const unfinishedColumns: readonly Column[] = [
   nodeColumn,
   numberColumn('cpus', 'cpus', formatCpus, 2),
   numberColumn('gpus', 'gpus', String, 3),
+  gpuUtilizationColumn,
   elapsedColumn,
   numberColumn('cpu', 'cpuSeconds', formatSeconds, 5),
   numberColumn('maxrss', 'peakMemoryBytes', formatSize, 5),
@@ -81,7 +88,7 @@ export const finishedColumns: readonly Column[] = [
 
 function numberColumn(
   title: string,
-  field: 'position' | 'cpus' | 'gpus' | 'pid' | 'cpuSeconds' | 'peakMemoryBytes',
+  field: 'position' | 'cpus' | 'gpus' | 'gpuUtilization' | 'pid' | 'cpuSeconds' | 'peakMemoryBytes',
   format: (value: number) => string,
   dropPriority: number,
 ): Column {

@@ -1,5 +1,4 @@
-/** Formats the node and GPU tables of `dshctl status` and `dshctl top`. */
-import { type Gpu, shareableBytes } from '../../core/gpus.ts';
+/** Formats the node table of `dshctl status` and `dshctl top`. */
 import { describeForeignJobs } from '../../core/load/foreign-jobs.ts';
 import { type Color, formatTable, type TextColumn } from '../../core/text/text-table.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
@@ -152,52 +151,4 @@ function memoryColor(node: NodeStatus): Color | undefined {
 function warmText({ isWarm }: NodeStatus): string {
   if (isWarm === undefined) return '-';
   return isWarm ? 'yes' : 'no';
-}
-
-/** Formats the GPU table. Returns no lines if no node has a GPU. */
-export function formatGpus(nodes: readonly NodeStatus[], screen: Screen): string[] {
-  const rows = nodes
-    .toSorted(compareNames)
-    .flatMap(({ name, gpus = [] }) => gpus.map((gpu) => ({ node: name, ...gpu })));
-  return formatTable(gpuColumns, rows, screen);
-}
-
-type GpuRow = Gpu & { readonly node: string };
-
-const gpuColors: { readonly [S in Gpu['state']]: Color } = {
-  free: 'green',
-  allocated: 'cyan',
-  shared: 'cyan',
-  used: 'yellow',
-  unusable: 'red',
-  unresponsive: 'red',
-};
-
-const gpuColumns: readonly TextColumn<GpuRow>[] = [
-  { title: 'gpu', text: ({ node, index }) => `${node}:${index}` },
-  {
-    title: 'state',
-    text: ({ state }) => state,
-    color: ({ state }) => gpuColors[state],
-  },
-  { title: 'memory', isNumber: true, text: ({ totalBytes }) => formatGpuMemory(totalBytes) },
-  { title: 'used', isNumber: true, text: ({ usedBytes }) => formatSize(usedBytes) },
-  {
-    title: 'available',
-    isNumber: true,
-    text: (gpu) => (gpu.totalBytes === 0 ? '-' : formatSize(shareableBytes(gpu))),
-  },
-  {
-    title: 'busy',
-    isNumber: true,
-    text: ({ utilization }) =>
-      utilization === undefined ? '-' : `${Math.round(100 * utilization)}%`,
-  },
-  { title: 'user', text: ({ user }) => user || '-' },
-  { title: 'model', text: ({ model }) => model },
-];
-
-/** Formats a GPU's memory size. A size of 0 means that the GPU uses the host's main memory. */
-function formatGpuMemory(bytes: number): string {
-  return bytes === 0 ? "host's" : formatSize(bytes);
 }

@@ -1,12 +1,14 @@
 /** Implements `dshctl status`, which lists all nodes of the cluster. */
+import { type GpuRow, listGpuRows } from '../../core/jobs/job-gpus.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
 import { needsRepair } from '../../clients/daemon/repairs.ts';
 import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
 import { tryQueryDaemon, withDaemon } from '../../clients/daemon/daemon-client.ts';
-import { compareBy, type SortField } from './node-order.ts';
-import { formatForeignJobs, formatGpus, formatNodes, summarizeNodes } from './node-table.ts';
+import { compareBy, compareNames, type SortField } from './node-order.ts';
+import { formatGpus } from './gpu-table.ts';
+import { formatForeignJobs, formatNodes, summarizeNodes } from './node-table.ts';
 import { printJson, printLines } from '../../cli/output.ts';
 import { detectScreen } from '../screen.ts';
 import { queryWarmNodes } from './warm-nodes.ts';
@@ -37,7 +39,7 @@ function listActiveDestinations(nodes: readonly NodeStatus[]): string[] {
 
 async function formatStatus(nodes: readonly NodeStatus[]): Promise<string[]> {
   const screen = detectScreen();
-  const gpus = formatGpus(nodes, screen);
+  const gpus = formatGpus(await queryGpus(nodes), screen);
   const about = screen.isTerminal ? await tryQueryDaemon((daemon) => daemon.about()) : undefined;
   return [
     ...formatNodes(nodes, screen),
@@ -47,6 +49,13 @@ async function formatStatus(nodes: readonly NodeStatus[]): Promise<string[]> {
     ...nodes.flatMap(describeProblem),
     ...(gpus.length > 0 ? ['', ...gpus] : []),
   ];
+}
+
+/** Returns the GPUs of the nodes, and the jobs that hold them. */
+async function queryGpus(nodes: readonly NodeStatus[]): Promise<GpuRow[]> {
+  if (!nodes.some(({ gpus }) => gpus)) return [];
+  const jobs = await withDaemon((daemon) => daemon.jobs());
+  return listGpuRows(nodes.toSorted(compareNames), jobs);
 }
 
 /** Returns a line for a node that dsh could not repair, or that runs another version. */

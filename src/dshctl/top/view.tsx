@@ -1,10 +1,12 @@
 /** Renders the state of `dshctl top`. */
 import { Box, Text } from 'ink';
+import { listGpuRows } from '../../core/jobs/job-gpus.ts';
 import { countJobs } from '../../core/jobs/job-state.ts';
 import { formatTable, type TextColumn } from '../../core/text/text-table.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
-import { unfinishedColumns } from '../jobs/columns.ts';
-import { formatGpus, formatNodes, summarizeNodes } from '../nodes/node-table.ts';
+import { listUnfinishedColumns } from '../jobs/columns.ts';
+import { formatGpus } from '../nodes/gpu-table.ts';
+import { formatNodes, summarizeNodes } from '../nodes/node-table.ts';
 import { formatCount } from '../../core/text/quantity.ts';
 import type { Screen } from '../screen.ts';
 import { listVisibleJobs, listVisibleNodes, type TopState } from './state.ts';
@@ -111,13 +113,13 @@ function renderPanel(
   if (state.showsGpus) {
     return {
       title: formatCount(countGpus(state), 'GPU'),
-      lines: formatGpus(listVisibleNodes(state), screen),
+      lines: formatGpus(listGpuRows(listVisibleNodes(state), state.jobs), screen),
     };
   }
   const jobs = listVisibleJobs(state, user);
   return {
     title: `${countJobs(jobs, 'running')} running, ${countJobs(jobs, 'pending')} pending from this node`,
-    lines: formatTable(unfinishedColumns, jobs.slice(0, rows), screen),
+    lines: formatTable(listUnfinishedColumns(jobs), jobs.slice(0, rows), screen),
   };
 }
 

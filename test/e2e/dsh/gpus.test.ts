@@ -116,7 +116,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
     );
     const explain = `dshctl jobs $(dshctl jobs | awk '/ pending / { print $1 }')`;
     await waitUntil('the pending reason', async () =>
-      /is waiting for 1 GPU: 0 of 1 free on h1\nh1:0 has been allocated by root for [\d.]+m?s\n/.test(
+      /is waiting for 1 GPU: 0 of 1 free on h1\nh1\/gpu0 has been allocated by root for [\d.]+m?s\n/.test(
         (await sh(explain)).stdout,
       ),
     );
@@ -143,7 +143,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
       [`${id}, ${pid}, 51200`],
     );
     await waitUntil('dshd to see the memory usage', async () =>
-      /h1:0 +shared +140GiB +50GiB +20.4GiB +0% +root/.test((await sh('dshctl status')).stdout),
+      /h1\/gpu0 +shared +140GiB +50GiB +20.4GiB +0% +root/.test((await sh('dshctl status')).stdout),
     );
     for (const request of ['--gpus 1', '--gpu-mem 21G']) {
       expect((await sh(`dsh -H h1 --wait=0.5 ${request} true`)).status).toBe(125);
@@ -162,7 +162,7 @@ describe('dsh --gpus', { tags: ['root', 'iproute2', 'openssh-server', 'openssh-c
       async () => !(await listFree('h1')).includes('h2:0'),
     );
     await waitUntil('dshd to see the user', async () =>
-      /h2:0 +used +140GiB +31.6GiB +109GiB +100% +root +H200/.test(
+      /h2\/gpu0 +used +140GiB +31.6GiB +109GiB +100% +root +- +H200/.test(
         (await sh('dshctl status')).stdout,
       ),
     );

@@ -87,7 +87,7 @@ describe('a screen', () => {
     const state = applyPollResult(createTopState('name'), [makeNode({ name: 'h1', gpus })], []);
     const text = draw(press(state, 'g')).join('\n');
     expect(text).toMatch(
-      /\n2 GPUs\n +gpu .*\n +h1:0 +allocated +128GiB .* ann +H200\n +h1:1 +free /,
+      /\n2 GPUs\n +gpu .*\n +h1\/gpu0 +allocated +128GiB .* ann +- +H200\n +h1\/gpu1 +free /,
     );
     expect(draw(press(state, 'g', 'g')).join('\n')).toContain('0 running, 0 pending');
   });

@@ -1,0 +1,58 @@
+/** Formats the GPU table of `dshctl status`, `dshctl top` and `dshctl jobs JOB`. */
+import { type Gpu, shareableBytes } from '../../core/gpus.ts';
+import type { GpuRow } from '../../core/jobs/job-gpus.ts';
+import { formatPercent, formatSize } from '../../core/text/quantity.ts';
+import { type Color, formatTable, type TextColumn } from '../../core/text/text-table.ts';
+import type { Screen } from '../screen.ts';
+
+/** Formats the GPU table, one string per line. Returns no lines if there are no rows. */
+export function formatGpus(rows: readonly GpuRow[], screen: Screen): string[] {
+  return formatTable(gpuColumns, rows, screen);
+}
+
+const gpuColors: { readonly [S in Gpu['state']]: Color } = {
+  free: 'green',
+  allocated: 'cyan',
+  shared: 'cyan',
+  used: 'yellow',
+  unusable: 'red',
+  unresponsive: 'red',
+};
+
+const gpuColumns: readonly TextColumn<GpuRow>[] = [
+  { title: 'gpu', text: ({ name }) => name },
+  {
+    title: 'state',
+    text: ({ state }) => state,
+    color: ({ state }) => gpuColors[state],
+  },
+  { title: 'memory', isNumber: true, text: ({ totalBytes }) => formatGpuMemory(totalBytes) },
+  { title: 'used', isNumber: true, text: ({ usedBytes }) => formatSize(usedBytes) },
+  {
+    title: 'available',
+    dropPriority: 1,
+    isNumber: true,
+    text: (gpu) => (gpu.totalBytes === 0 ? '-' : formatSize(shareableBytes(gpu))),
+  },
+  {
+    title: 'busy',
+    isNumber: true,
+    text: ({ utilization }) => (utilization === undefined ? '-' : formatPercent(utilization)),
+  },
+  { title: 'user', text: ({ user }) => user || '-' },
+  { title: 'job', text: ({ jobs }) => formatHolders(jobs.map(({ id }) => id)) },
+  { title: 'model', text: ({ model }) => model },
+];
+
+/** The many jobs of a shared GPU must not push the other columns off the screen. */
+const LISTED_HOLDERS_MAX = 2;
+
+function formatHolders(ids: readonly string[]): string {
+  const more = ids.length > LISTED_HOLDERS_MAX ? ['...'] : [];
+  return [...ids.slice(0, LISTED_HOLDERS_MAX), ...more].join(',') || '-';
+}
+
+/** Formats a GPU's memory size. A size of 0 means that the GPU uses the host's main memory. */
+function formatGpuMemory(bytes: number): string {
+  return bytes === 0 ? "host's" : formatSize(bytes);
+}
