@@ -92,6 +92,8 @@ enum frame_type {
 	FRAME_WRITE_BARRIER = 58,
 	FRAME_SPOOL_REPORT = 59,
 	FRAME_SUMMARY = 60,
+	FRAME_VARIABLE = 61,
+	FRAME_DELAYED_NOTICE = 62,
 };
 
 enum failure_reason {
@@ -208,6 +210,11 @@ enum { SPOOL_REPORT_FRAME_BYTES = 9 };
 static inline struct spool_report_frame decode_spool_report_frame(const uint8_t *at) { return (struct spool_report_frame){read_u64(at + 0), at[8]}; }
 static inline void encode_spool_report_frame(uint8_t *at, struct spool_report_frame value) { write_u64(at + 0, value.blocked_ms); at[8] = value.has_lost_output; }
 
+struct delayed_notice_frame { uint32_t delay_ms; };
+enum { DELAYED_NOTICE_FRAME_BYTES = 4 };
+static inline struct delayed_notice_frame decode_delayed_notice_frame(const uint8_t *at) { return (struct delayed_notice_frame){read_u32(at + 0)}; }
+static inline void encode_delayed_notice_frame(uint8_t *at, struct delayed_notice_frame value) { write_u32(at + 0, value.delay_ms); }
+
 #define FRAME_PAYLOAD_RULES \
 	[FRAME_HELLO] = {"hello", 8, 8, false}, \
 	[FRAME_REQUEST] = {"request", 0, 8388608, false}, \
@@ -263,6 +270,8 @@ static inline void encode_spool_report_frame(uint8_t *at, struct spool_report_fr
 	[FRAME_LISTENER] = {"listener", 0, 0, false}, \
 	[FRAME_WRITE_BARRIER] = {"write-barrier", 12, 12, false}, \
 	[FRAME_SPOOL_REPORT] = {"spool-report", 9, 9, false}, \
-	[FRAME_SUMMARY] = {"summary", 0, 4096, false},
+	[FRAME_SUMMARY] = {"summary", 0, 4096, false}, \
+	[FRAME_VARIABLE] = {"variable", 0, 4096, false}, \
+	[FRAME_DELAYED_NOTICE] = {"delayed-notice", 4, 4100, false},
 
 #endif

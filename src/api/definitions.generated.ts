@@ -127,7 +127,7 @@ export interface NodeStatus {
     readonly utilization?: number;
     /** allocated: to one dsh job. shared: by dsh jobs. used: by another program. unusable: partitioned (MIG) or needs a reset. unresponsive: the driver does not respond. */
     readonly state: 'free' | 'allocated' | 'used' | 'unusable' | 'unresponsive' | 'shared';
-    /** Comma-separated user names; may be empty. */
+    /** Comma-separated user names, with ? for further, unknown users; may be empty. */
     readonly user: string;
     /** Time since the oldest job locked the GPU. */
     readonly heldSeconds: number;

@@ -50,7 +50,10 @@ export const gpuSchema = v.pipe(
           'partitioned (MIG) or needs a reset. unresponsive: the driver does not respond.',
       ),
     ),
-    user: v.pipe(v.string(), v.description('Comma-separated user names; may be empty.')),
+    user: v.pipe(
+      v.string(),
+      v.description('Comma-separated user names, with ? for further, unknown users; may be empty.'),
+    ),
     heldSeconds: v.pipe(v.number(), v.description('Time since the oldest job locked the GPU.')),
     id: exactOptionalField(v.string(), "UUID or PCI address; only for the daemon's own node."),
   }),
@@ -127,42 +130,50 @@ export function classifyGpu(reading: GpuReading, usage: GpuUsage): LocalGpu {
     const jobProcesses = processes.filter(({ pid }) => usage.isDescendant(pid, lock.pid));
     return sum(jobProcesses.map((each) => each.usedBytes ?? 0));
   });
-  const largeProcess = processes.find(
-    ({ usedBytes: bytes = Infinity }) => bytes > LARGE_PROCESS_BYTES,
-  );
+  const externalUsers = listExternalUsers(usedBytes, processes, usage);
+  const users = locks.length > 0 ? locks.map(({ uid }) => usage.getUserName(uid)) : externalUsers;
   return {
     ...others,
     totalBytes,
     usedBytes,
     reservedBytes: sum(locks.map(({ shareBytes }, at) => Math.max(shareBytes, bytesPerJob[at]!))),
     externalBytes: Math.max(0, usedBytes - sum(bytesPerJob)),
-    state: deriveState(reading, locks, largeProcess),
-    user: describeUsers(usage, locks, largeProcess),
+    state: deriveState(reading, locks, externalUsers.length > 0),
+    user: describeUsers(users),
     heldSeconds: Math.max(0, ...locks.map((lock) => usage.uptimeSeconds - lock.sinceSeconds)),
   };
 }
 
+/** Returns the owner of each large process, and an empty name for memory that no process explains. */
+function listExternalUsers(
+  usedBytes: number,
+  processes: readonly GpuProcess[],
+  usage: GpuUsage,
+): string[] {
+  const getBytes = (each: GpuProcess): number => each.usedBytes ?? Infinity;
+  const owners = processes
+    .filter((each) => getBytes(each) > LARGE_PROCESS_BYTES)
+    .map(({ pid }) => usage.getProcessOwner(pid));
+  const unexplainedBytes = usedBytes - (owners.length > 0 ? sum(processes.map(getBytes)) : 0);
+  return unexplainedBytes >= IDLE_GPU_BYTES ? [...owners, ''] : owners;
+}
+
 function deriveState(
-  { isUnresponsive, isUnusable, usedBytes = 0 }: GpuReading,
+  { isUnresponsive, isUnusable }: GpuReading,
   locks: readonly GpuLock[],
-  largeProcess: GpuProcess | undefined,
+  isInUse: boolean,
 ): Gpu['state'] {
   if (locks.some(({ shareBytes }) => shareBytes === 0)) return 'allocated';
   if (isUnresponsive) return 'unresponsive';
   if (isUnusable) return 'unusable';
   if (locks.length > 0) return 'shared';
-  return largeProcess || usedBytes >= IDLE_GPU_BYTES ? 'used' : 'free';
+  return isInUse ? 'used' : 'free';
 }
 
-function describeUsers(
-  usage: GpuUsage,
-  locks: readonly GpuLock[],
-  largeProcess: GpuProcess | undefined,
-): string {
-  const holders = new Set(locks.map(({ uid }) => usage.getUserName(uid)));
-  const names = [...holders].toSorted().join(',');
-  if (names !== '') return names;
-  return largeProcess ? usage.getProcessOwner(largeProcess.pid) : '';
+/** Joins user names. An unknown user next to known ones is `?`, or the GPU would seem to be theirs alone. */
+function describeUsers(names: readonly string[]): string {
+  const known = [...new Set(names.filter(Boolean))].toSorted();
+  return (known.length > 0 && names.includes('') ? [...known, '?'] : known).join(',');
 }
 
 function sum(numbers: readonly number[]): number {
@@ -219,34 +230,38 @@ export function parseGpuLocks(text: string): GpuLock[] {
   });
 }
 
-/**
- * Returns the `NAME=value` environment variables that restrict programs and containers to the
- * granted GPUs. Programs get indexes rather than UUIDs, because some programs parse the values as
- * numbers.
- */
+/** Returns the `NAME=value` variables that restrict programs and containers to the granted GPUs. */
 export function gpuEnvironment(granted: readonly GrantedGpu[]): string[] {
   const gpus = granted.toSorted((a, b) => a.index - b.index);
-  const indices = gpus.map(({ index }) => index).join(',');
+  const { kind = 'nvidia', share } = gpus[0] ?? {};
+  const indexes = gpus.map(({ index }) => index);
+  const forContainers =
+    kind === 'amd'
+      ? `AMD_VISIBLE_DEVICES=${indexes.join(',')}`
+      : `NVIDIA_VISIBLE_DEVICES=${gpus.map(({ id }) => id).join(',')}`;
   // By default, JAX and TensorFlow allocate most of the GPU's memory at startup.
-  const noPreallocation = gpus[0]?.share
+  const noPreallocation = share
     ? ['XLA_PYTHON_CLIENT_PREALLOCATE=false', 'TF_FORCE_GPU_ALLOW_GROWTH=true']
     : [];
-  if (gpus[0]?.kind !== 'amd') {
-    return [
-      'CUDA_DEVICE_ORDER=PCI_BUS_ID',
-      `CUDA_VISIBLE_DEVICES=${indices}`,
-      `NVIDIA_VISIBLE_DEVICES=${gpus.map(({ id }) => id).join(',')}`,
-      ...noPreallocation,
-    ];
-  }
+  return [...restrictToGpus(kind, indexes), forContainers, ...noPreallocation];
+}
+
+/** The conventional value for no GPU. Scripts often treat an empty variable as unset. */
+const NO_DEVICES = '-1';
+
+/**
+ * Returns the `NAME=value` variables that restrict programs to some GPUs, or to none. Programs get
+ * indexes rather than UUIDs, because some parse the values as numbers.
+ */
+export function restrictToGpus(kind: Gpu['kind'], indexes: readonly number[]): string[] {
+  const devices = indexes.join(',') || NO_DEVICES;
+  if (kind !== 'amd') return ['CUDA_DEVICE_ORDER=PCI_BUS_ID', `CUDA_VISIBLE_DEVICES=${devices}`];
   // HIP filters the GPUs after ROCR has done so. HIP's indexes therefore refer to positions in the
   // list that ROCR leaves visible.
-  const positions = gpus.map((_, position) => position).join(',');
+  const positions = indexes.map((_, position) => position).join(',') || NO_DEVICES;
   return [
-    `ROCR_VISIBLE_DEVICES=${indices}`,
+    `ROCR_VISIBLE_DEVICES=${devices}`,
     `HIP_VISIBLE_DEVICES=${positions}`,
     `CUDA_VISIBLE_DEVICES=${positions}`,
-    `AMD_VISIBLE_DEVICES=${indices}`,
-    ...noPreallocation,
   ];
 }

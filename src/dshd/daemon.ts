@@ -112,16 +112,17 @@ async function assemble(startup: Startup): Promise<Daemon['reload']> {
     reply: (client, reply) => controlSocket.reply(client, reply),
     readLocks: createLockReader(options.procfs),
     routeOf: (node) => network.routeOf(node),
-    onIdleEnd: () => sampleSoon(),
+    onIdleEnd: () => sampler.sampleSoon(),
+    sample: () => sampler.sample(),
   });
-  const sampleSoon = createSampler(engine, measurer, gpuMonitor, readMountSupport);
+  const sampler = createSampler(engine, measurer, gpuMonitor, readMountSupport);
 
   const { network, peers } = await openGossip(startup, engine, () => settings);
   const controlSocket = register(await serveClients(startup, engine, () => settings));
   peers.configure();
   await openTcpPorts(startup, engine, nodeName);
 
-  sampleSoon();
+  sampler.sampleSoon();
   pidFile.write();
   register(epochFile.persist());
   log(`started: ${describeSettings(options, settings)}`);

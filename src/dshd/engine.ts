@@ -13,6 +13,7 @@ import {
   type DaemonEvent,
   knownNodes,
   needsLocks,
+  needsSample,
   nextWakeup,
   step,
 } from '../core/daemon/daemon.ts';
@@ -63,6 +64,8 @@ interface EngineOptions extends DaemonOptions, Outputs {
   readLocks(pool: string): readonly ResourceLock[];
   /** Called when an idle period ends, that is, when `isInUse` changes from false to true. */
   onIdleEnd(): void;
+  /** Dispatches a `measured` event before it returns. */
+  sample(): void;
   /** Called with the highest job ID so far, before any client sees it. */
   reserveJobIds(job: number): void;
 }
@@ -72,7 +75,7 @@ const PORT_CLIENT = 0;
 
 /** Creates the core's initial state and an engine that runs it in real time. */
 export function createEngine(engineOptions: EngineOptions): Engine {
-  const { send, reply, readLocks, onIdleEnd, reserveJobIds, ...options } = engineOptions;
+  const { send, reply, readLocks, onIdleEnd, sample, reserveJobIds, ...options } = engineOptions;
   const clock = createClock();
   const state = createDaemonState(options, clock());
   const history = createHistory(clock());
@@ -93,6 +96,7 @@ export function createEngine(engineOptions: EngineOptions): Engine {
     if (needsLocks(state)) {
       dispatch({ type: 'locks-read', locks: readLocks(poolOf(state.cluster.self)) });
     }
+    if (needsSample(state)) sample();
     return response;
   }
 

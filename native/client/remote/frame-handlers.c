@@ -2,6 +2,7 @@
 #include "frame-handlers.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -96,18 +97,40 @@ static bool handle_exit_pending(struct relay *relay, const struct frame *frame, 
 	return true;
 }
 
-static void print_notice(const struct relay *relay, const struct frame *frame)
+static void print_notice(const struct relay *relay, const char *text, size_t length)
 {
-	size_t length = frame->length;
-	while (length > 0 && strchr(" \n\r\t", frame->payload[length - 1]) != NULL)
+	while (length > 0 && strchr(" \n\r\t", text[length - 1]) != NULL)
 		length -= 1;
-	if (frame->type != FRAME_ERROR && relay->options->is_quiet)
-		return;
 	/* An interactive program leaves the cursor anywhere, and may have turned off newline translation. */
 	bool is_interactive = terminal_has_command_modes(relay->terminal) && isatty(STDERR_FILENO);
 	if (is_interactive)
 		fputs("\r\n", stderr);
-	print_diagnostic("%.*s%s", (int)length, (const char *)frame->payload, is_interactive ? "\r" : "");
+	print_diagnostic("%.*s%s", (int)length, text, is_interactive ? "\r" : "");
+}
+
+static void schedule_notice(struct relay *relay, const struct frame *frame)
+{
+	if (relay->options->is_quiet)
+		return;
+	snprintf(relay->delayed_notice, sizeof relay->delayed_notice, "%.*s",
+	         (int)frame->length - DELAYED_NOTICE_FRAME_BYTES,
+	         frame->payload + DELAYED_NOTICE_FRAME_BYTES);
+	relay->notice_deadline_ms = now_ms() + decode_delayed_notice_frame(frame->payload).delay_ms;
+}
+
+void print_due_notice(struct relay *relay)
+{
+	if (relay->notice_deadline_ms == 0 || now_ms() < relay->notice_deadline_ms)
+		return;
+	relay->notice_deadline_ms = 0;
+	if (!relay->has_exited && !relay->is_finished)
+		print_notice(relay, relay->delayed_notice, strlen(relay->delayed_notice));
+}
+
+static void set_variable(const struct frame *frame)
+{
+	/* The string becomes part of the environment, so it is never freed. */
+	putenv(memcpy(allocate(frame->length + 1, 1), frame->payload, frame->length));
 }
 
 static void record_node(struct relay *relay, const struct frame *frame)
@@ -146,11 +169,19 @@ static bool handle_frame(struct relay *relay, const struct frame *frame)
 	switch (frame->type) {
 	case FRAME_NOTICE:
 	case FRAME_ERROR:
-		print_notice(relay, frame);
+		if (frame->type == FRAME_ERROR || !relay->options->is_quiet)
+			print_notice(relay, (const char *)frame->payload, frame->length);
+		return true;
+	case FRAME_DELAYED_NOTICE:
+		schedule_notice(relay, frame);
+		return true;
+	case FRAME_VARIABLE:
+		set_variable(frame);
 		return true;
 	case FRAME_PLACED:
 		out_of_memory_status = EXIT_LOST;
 		relay->has_exited = false;
+		relay->notice_deadline_ms = 0;
 		relay->start_deadline_ms = now_ms() + START_TIMEOUT_MS;
 		watch_group_signals(relay);
 		/* A retry ends the outage of the previous attempt. */

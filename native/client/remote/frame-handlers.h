@@ -6,6 +6,8 @@
 
 /* Handles the received frames, up to the job's final frame. */
 void handle_frames(struct relay *relay, struct outcome *outcome);
+/* Prints the message of DELAYED_NOTICE if its time has come, and the command is still running. */
+void print_due_notice(struct relay *relay);
 /*
  * Finishes the relay after the connection to the agent is lost. The outcome is OUTCOME_LOST or
  * OUTCOME_NOT_STARTED.

@@ -56,6 +56,8 @@ static enum link_state poll_once(struct relay *relay, struct outcome *outcome)
 		wait_ms = ms_until(relay->connector->notice_ms);
 	if (relay->pong_deadline_ms != 0)
 		wait_ms = min_timeout_ms(wait_ms, ms_until(relay->pong_deadline_ms));
+	if (relay->notice_deadline_ms != 0)
+		wait_ms = min_timeout_ms(wait_ms, ms_until(relay->notice_deadline_ms));
 	if (poll(list->entries, list->count, wait_ms) < 0)
 		return errno == EINTR ? LINK_OPEN : LINK_CLOSED;
 	close_stopped_listeners(relay);
@@ -72,6 +74,7 @@ static enum link_state poll_once(struct relay *relay, struct outcome *outcome)
 		handle_frames(relay, outcome);
 	} else
 		check_pong_timeout(relay, outcome);
+	print_due_notice(relay);
 	if (!relay->has_hello)
 		agent_report_delay(relay->connector);
 	return state;

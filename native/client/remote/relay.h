@@ -85,6 +85,9 @@ struct relay {
 	struct input_result input_result;
 	/* The message of SUMMARY, or empty. */
 	char summary[MESSAGE_BYTES_MAX + 1];
+	/* The message of DELAYED_NOTICE, and when to print it. The time is 0 if there is none. */
+	char delayed_notice[MESSAGE_BYTES_MAX + 1];
+	int64_t notice_deadline_ms;
 	/* Encoded reports of the files that the command changed (see file-report.h). */
 	struct buffer changes;
 };

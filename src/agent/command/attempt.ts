@@ -10,14 +10,14 @@ import { succeedsWithin } from '../timeout.ts';
 import type { RemoteJob } from '../transport/channel-jobs.ts';
 import type { Invocation } from './invocation.ts';
 import type { PreparedNode } from './prepare-node.ts';
-import { relayCommand } from './relay-command.ts';
+import { type ReadyNode, relayCommand } from './relay-command.ts';
 
 /** An outage may begin after a command has exited, and must not hold back its status for the sake of `-v`. */
 const TRAFFIC_REPORT_TIMEOUT_MS = 3000;
 
 /** An attempt on a prepared node. Most methods perform the `CommandEffect` of their name. */
 export class Attempt {
-  readonly prepared: PreparedNode;
+  readonly prepared: ReadyNode;
   readonly #invocation: Invocation;
   readonly #reservation: ReservationHandle;
   readonly #dispatch: (event: CommandEvent) => void;
@@ -29,7 +29,7 @@ export class Attempt {
   /** Creates an attempt that has not been launched. It owns the files of `prepared`. */
   constructor(
     invocation: Invocation,
-    prepared: PreparedNode,
+    prepared: ReadyNode,
     reservation: ReservationHandle,
     dispatch: (event: CommandEvent) => void,
   ) {

@@ -7,6 +7,7 @@ import type { CommandEffect, CommandEvent, Observations } from '../../core/comma
 import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
 import { shutdown } from '../../os/processes/signals.ts';
 import { Attempt } from './attempt.ts';
+import { planRunnerGpus } from './gpu-visibility.ts';
 import type { Invocation } from './invocation.ts';
 import { NodeClaim } from './node-claim.ts';
 import { prepareNode, type PreparedNode, prepareRemoteNode } from './prepare-node.ts';
@@ -88,8 +89,7 @@ function perform(resources: Resources, effect: Effect): EffectResult {
     case 'announce':
       return claim.announce(effect.placement);
     case 'run-in-client':
-      claim.getReservation().reportStarted();
-      return invocation.reply({ type: 'run-local', node: effect.node });
+      return claim.runInClient(effect.node);
     case 'prepare':
       return prepare(resources, effect.placement);
     case 'prepare-again':
@@ -128,12 +128,15 @@ async function prepare(
   stale?: PreparedNode,
 ): Promise<CommandEvent> {
   const { invocation, dispatch, claim, attempt: previous } = resources;
+  const placedMs = performance.now();
   const prepared = await (stale
     ? prepareRemoteNode(invocation, stale)
     : prepareNode(invocation, placement));
   if ('reason' in prepared) return { type: 'start-failed', ...prepared };
 
-  resources.attempt = new Attempt(invocation, prepared, claim.getReservation(), dispatch);
+  const gpus = await planRunnerGpus(invocation, prepared, performance.now() - placedMs);
+  const ready = { ...prepared, gpus };
+  resources.attempt = new Attempt(invocation, ready, claim.getReservation(), dispatch);
   if (placement.node !== previous?.prepared.placement.node) {
     invocation.reply({ type: 'placed', node: placement.node });
     // Queued frames are flushed by process.nextTick, so yielding here sends PLACED to the client

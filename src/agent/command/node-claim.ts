@@ -1,6 +1,7 @@
 /** Obtains and holds a command's slot in the build throttle, and its reservation on a node. */
 import { type ChosenNode, isRemote } from '../../core/command/placement.ts';
 import type { CommandEffect, CommandEvent, JobOutcome } from '../../core/command/transition.ts';
+import { UNRESTRICTED } from '../../core/gpu-visibility.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import { checkLocalOnly } from '../filesystem/local-only.ts';
 import { createLocalDirectories } from '../filesystem/mounts/node-directories.ts';
@@ -14,6 +15,7 @@ import {
   hasExclusions,
 } from '../../core/placement/exclusions.ts';
 import { readConfiguredNodes } from '../../installation/membership.ts';
+import { planLocalGpus, scheduleGpuNotice } from './gpu-visibility.ts';
 import type { Invocation } from './invocation.ts';
 
 type NodeRequest = Extract<CommandEffect, { type: 'request-node' }>;
@@ -26,6 +28,8 @@ export class NodeClaim {
   #slot: RecipeSlot | undefined;
   #reservation = noReservation;
   #needsLocalNode = false;
+  /** What the command sees if its client runs it under the current placement. */
+  #localGpus = UNRESTRICTED;
 
   /** Creates a claim that holds nothing yet. */
   constructor(invocation: Invocation, isFinished: () => boolean) {
@@ -92,11 +96,21 @@ export class NodeClaim {
     return { type: 'placed', placement };
   }
 
-  announce({ notice, reminder }: ChosenNode): void {
+  announce(placement: ChosenNode): void {
     const { request, notifier, services } = this.#invocation;
+    const { kind, notice, reminder } = placement;
+    if (kind === 'client') this.#localGpus = planLocalGpus(this.#invocation, placement);
     if (notice) notifier.notifyOncePerBuild(notice);
     notifier.notifyOnce('dshd', reminder);
     notifier.notifyOnce('directories', services.unusableNodes.getNodesToSkip(request)?.message);
+  }
+
+  runInClient(node: string): void {
+    const { reply } = this.#invocation;
+    this.#reservation.reportStarted();
+    for (const entry of this.#localGpus.variables) reply({ type: 'variable', entry });
+    scheduleGpuNotice(this.#invocation, this.#localGpus);
+    reply({ type: 'run-local', node });
   }
 
   async requeue(lostNodes: readonly string[]): Promise<CommandEvent> {

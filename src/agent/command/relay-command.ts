@@ -1,7 +1,8 @@
 /** Sends a command to its runner, and routes the runner's frames to the client or the state machine. */
 import { describeBlockedOutput } from '../../core/command/traffic.ts';
 import type { CommandEvent } from '../../core/command/transition.ts';
-import { formatGpuLock, gpuEnvironment } from '../../core/gpus.ts';
+import type { GpuVisibility } from '../../core/gpu-visibility.ts';
+import { formatGpuLock } from '../../core/gpus.ts';
 import { appendLaunchParameters } from '../../core/wire/command.ts';
 import { readNewestCtimeMs } from '../../core/wire/file-report.ts';
 import { type Frame, type FrameType, isFinalFrame } from '../../core/wire/frame.ts';
@@ -10,6 +11,7 @@ import type { ReservationHandle } from '../placement/daemon-connection.ts';
 import type { JobRequest } from '../request.ts';
 import type { RemoteJob } from '../transport/channel-jobs.ts';
 import { getLeaseMs } from '../transport/leases.ts';
+import { scheduleGpuNotice } from './gpu-visibility.ts';
 import type { Invocation } from './invocation.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import type { PreparedNode } from './prepare-node.ts';
@@ -39,10 +41,15 @@ const passThroughFrameTypes: ReadonlySet<FrameType> = new Set([
   'descriptor-closed',
 ]);
 
+/** A prepared node, and the GPUs that the command will see there. */
+export interface ReadyNode extends PreparedNode {
+  readonly gpus: GpuVisibility;
+}
+
 /** Sends START. Returns undefined, having sent nothing, if the channel or the files are gone. */
 export function relayCommand(
   invocation: Invocation,
-  prepared: PreparedNode,
+  prepared: ReadyNode,
   reservation: ReservationHandle,
   emit: (event: CommandEvent) => void,
 ): RemoteJob | undefined {
@@ -60,6 +67,7 @@ export function relayCommand(
       } else if (frame.type === 'started') {
         emit(frame);
         reservation.reportStarted(frame.pid);
+        scheduleGpuNotice(invocation, prepared.gpus);
       } else if (frame.type === 'spool-report') {
         reportSpool(invocation, placement.node, frame);
         if (frame.hasLostOutput) emit({ type: 'file-failed' });
@@ -81,18 +89,16 @@ export function relayCommand(
   });
 }
 
-function encodeStart(request: JobRequest, { placement, files }: PreparedNode): Uint8Array {
-  const { gpus, nice, isLocal, resourceLock } = placement;
+function encodeStart(request: JobRequest, { placement, files, gpus }: ReadyNode): Uint8Array {
+  const { nice, isLocal, resourceLock } = placement;
   const { environmentOverrides = [] } = files.launchParameters;
   const command = files.adaptCommand?.(request.command) ?? request.command;
   return appendLaunchParameters(command, {
     resourceLock,
     minNice: isLocal ? 0 : nice,
     ...files.launchParameters,
-    ...(gpus && {
-      gpus: gpus.map(formatGpuLock),
-      environmentOverrides: [...environmentOverrides, ...gpuEnvironment(gpus)],
-    }),
+    gpus: placement.gpus?.map(formatGpuLock),
+    environmentOverrides: [...environmentOverrides, ...gpus.variables],
   });
 }
 

@@ -1,4 +1,5 @@
 /** Requests a node for a command from dshd. `without-daemon.ts` covers what dshd cannot place. */
+import type { Gpu } from '../../core/gpus.ts';
 import { formatResourceLock } from '../../core/state/resource-locks.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import type { QueueOptions } from '../../core/wire/constraints.ts';
@@ -53,6 +54,8 @@ export interface Placer {
   ): Promise<readonly NodeLoad[]>;
   /** Returns the names of the cluster's nodes, or undefined if no daemon responds. */
   listNodeNames(request: JobRequest): Promise<readonly string[] | undefined>;
+  /** Returns the current state of a node's GPUs, or undefined if that is unknown. */
+  listGpus(request: JobRequest, node: string): Promise<readonly Gpu[] | undefined>;
   /** Returns the local node's CPUs and load, even if it accepts no commands from the daemon. */
   getLocalLoad(request: JobRequest): Promise<NodeLoad>;
   /** Returns true while the agent should stay to repair the cluster. */
@@ -125,6 +128,10 @@ export function createPlacer(environment: NodeJS.ProcessEnv, warmNodes: WarmNode
     async listNodeNames(request) {
       const response = await getDaemonConnection(request).request((link) => link.nodes());
       return response.link && response.reply.map(({ name }) => name);
+    },
+    async listGpus(request, node) {
+      const response = await getDaemonConnection(request).request((link) => link.nodes());
+      return response.link && response.reply.find(({ name }) => name === node)?.gpus;
     },
     async getLocalLoad(request) {
       const response = await getDaemonConnection(request).request((link) => link.nodes());
@@ -252,6 +259,7 @@ function toPlacement(request: JobRequest, reply: PlacedReply): ChosenNode {
     node,
     resourceLock: lock && formatResourceLock(lock, request),
     nodesToWarm,
+    nodeGpus: reply.nodeGpus,
     ...(isolation && { notice: `${isolation}; running locally (see dshctl status)` }),
   };
   if (isLocal && !gpus) return { kind: 'client', ...chosen };

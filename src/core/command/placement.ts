@@ -1,5 +1,5 @@
 /** Describes where a command is to run. */
-import type { GrantedGpu } from '../gpus.ts';
+import type { Gpu, GrantedGpu } from '../gpus.ts';
 
 /** The result of a placement request. */
 export type PlacementResult = ChosenNode | Refusal;
@@ -19,6 +19,8 @@ interface NodeChoice {
   readonly node: string;
   /** The resource lock that the command must hold, as `formatResourceLock` returns it. */
   readonly resourceLock?: string | undefined;
+  /** The node's GPUs, if it has any and the command has requested none. */
+  readonly nodeGpus?: readonly Gpu[] | undefined;
   /** The lines that `dsh -vv` prints to explain why this node was chosen. */
   readonly explanation?: readonly string[];
   /** Why the command runs locally although the user may expect otherwise. */

@@ -121,6 +121,14 @@ export function needsLocks({ reservations }: DaemonState): boolean {
 }
 
 /**
+ * Returns whether the next event should be `measured`. The GPUs of a finished job count as allocated
+ * until then, and would be hidden from the command that follows it.
+ */
+export function needsSample({ reservations }: DaemonState): boolean {
+  return [...reservations.withGpus].some(({ isFinished }) => isFinished);
+}
+
+/**
  * Returns the nodes for which this daemon holds a load report, best first, as `dshd --status-port`
  * lists them.
  */

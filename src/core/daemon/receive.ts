@@ -26,6 +26,7 @@ import {
   markFinished,
   markStarted,
 } from '../state/reservation-table.ts';
+import { hasGpus } from '../load/free-resources.ts';
 import { advanceSequence, localReport } from '../load/local-load.ts';
 import { recordTimestamps, takeVerificationProbe } from '../state/round-trips.ts';
 import { sendPacket } from '../gossip/send.ts';
@@ -158,7 +159,7 @@ function handlePacket(context: Context, nodeIndex: number, { sender, body }: Pac
       sendReply(context, sender, body.nonce);
       return;
     case 'reserve':
-      receiveReserve(context, sender, body);
+      receiveReserve(context, nodeIndex, body);
       return;
     case 'reply':
       receiveReplyPacket(context, nodeIndex, body);
@@ -229,8 +230,9 @@ function receivePending(context: Context, nodeIndex: number, encoded: Uint8Array
   sendForeignJobs(context, [nodeIndex]);
 }
 
-function receiveReserve(context: Context, dispatcher: number, body: ReserveBody): void {
+function receiveReserve(context: Context, nodeIndex: number, body: ReserveBody): void {
   const { state, nowMs } = context;
+  const dispatcher = state.roster.nodes[nodeIndex]!.id;
   const { nonce, job } = body;
   admitJob(context, { dispatcher, job, ...toAllocation(body) });
   // No STARTED packet follows the renewal of a running job's reservation.
@@ -238,7 +240,10 @@ function receiveReserve(context: Context, dispatcher: number, body: ReserveBody)
   state.jobsConfirmedMs.set(dispatcher, nowMs);
   state.lastRequestMs = nowMs;
   // Nonce 0 means that no reply is expected, as when the dispatcher renews a reservation.
-  if (nonce !== 0) sendReply(context, dispatcher, nonce);
+  if (nonce === 0) return;
+  // The list goes first, because the reply completes the placement.
+  if (hasGpus(state, state.selfIndex)) sendGpus(context, [nodeIndex]);
+  sendReply(context, dispatcher, nonce);
 }
 
 /** Replies to a PROBE or a RESERVE with a fresh load report. */

@@ -6,7 +6,7 @@
  * extra report, called a push. Failures are detected by timeout alone: no message announces that a
  * node is down.
  */
-import { type Context, isInUse } from '../state/daemon-state.ts';
+import { type Context, type DaemonState, isInUse } from '../state/daemon-state.ts';
 import {
   packReports,
   dropExpired,
@@ -29,7 +29,7 @@ import {
 } from './peers.ts';
 import { expireRoundTrips } from '../state/round-trips.ts';
 import { sendPacket } from './send.ts';
-import { localGpus } from '../load/free-resources.ts';
+import { hasGpus, localGpus } from '../load/free-resources.ts';
 import { encodeForeignJobs } from '../wire/foreign-job-list.ts';
 import { encodeGpus } from '../wire/gpu-list.ts';
 import type { StateBody } from '../wire/packet.ts';
@@ -150,7 +150,9 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
     const { id } = state.roster.nodes[nodeIndex]!;
     sendState(context, id, reports, digests.get(id));
   }
-  if (localGpus(state).length > 0) sendGpus(context, recipients);
+  if (hasGpus(state, state.selfIndex)) {
+    sendGpus(context, new Set([...recipients, ...listRemoteDispatchers(state)]));
+  }
   sendForeignJobs(context, recipients);
 
   // On each tick, every node that runs jobs placed by this daemon needs a digest (summary) of those
@@ -164,6 +166,12 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
   }
 }
 
+/** Returns the indexes of the other nodes that have placed jobs on the local one. */
+function listRemoteDispatchers({ reservations, roster, selfIndex }: DaemonState): number[] {
+  const nodeIndexes = [...reservations.jobs.keys()].flatMap((id) => roster.indexById.get(id) ?? []);
+  return nodeIndexes.filter((nodeIndex) => nodeIndex !== selfIndex);
+}
+
 function sendState(context: Context, id: number, reports: Uint8Array, digest = emptyDigest): void {
   const { reservations, version } = context.state;
   const reservedCpus = countReservedCpus(reservations);
@@ -175,7 +183,8 @@ function sendState(context: Context, id: number, reports: Uint8Array, digest = e
  * have lost its GPUs.
  *
  * Few nodes have GPUs, so GPU lists are not relayed, and they spread slowly in a large cluster. To
- * make up for that, a node sends its list immediately to any dispatcher that requests a GPU.
+ * make up for that, a node sends its list immediately to any dispatcher that requests a GPU or is
+ * about to start a job on it, and then on every tick until that job has finished.
  */
 export function sendGpus(context: Context, nodeIndexes: Iterable<number>): void {
   const { state } = context;

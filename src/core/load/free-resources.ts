@@ -11,7 +11,13 @@ import {
 import { localReport, runnableLoad } from './local-load.ts';
 import { countDedicatedCpus } from '../state/reservation-table.ts';
 import { addCpus, type JobConstraints } from '../wire/constraints.ts';
-import { LOAD_REPORT_BYTES, readCpus, readTotalBytes } from '../wire/load-report.ts';
+import {
+  HAS_GPUS,
+  LOAD_REPORT_BYTES,
+  readCpus,
+  readFlags,
+  readTotalBytes,
+} from '../wire/load-report.ts';
 import type { ResourceRequest } from '../wire/resource-request.ts';
 
 /** This much load from outside the queue is ignored, so that one busy process blocks no job. */
@@ -66,6 +72,15 @@ export function getCapacity(
     totalCpus: roster.nodes[nodeIndex]!.cpus ?? measuredCpus,
     totalBytes: isSelf ? measurement.totalBytes : readTotalBytes(table.reports, at),
   };
+}
+
+/** Returns whether a node has GPUs. Its load report says so even before their list has arrived. */
+export function hasGpus(
+  { measurement, selfIndex, table }: DaemonState,
+  nodeIndex: number,
+): boolean {
+  if (nodeIndex === selfIndex) return (measurement.gpus ?? []).length > 0;
+  return (readFlags(table.reports, nodeIndex * LOAD_REPORT_BYTES) & HAS_GPUS) !== 0;
 }
 
 /**

@@ -18,13 +18,15 @@
  * These times are for a fast link. `deadlines.ts` extends them for distant nodes, and skips the waits
  * that are not worth a long round trip.
  *
- * If there is only one candidate, it is chosen without waiting for a reply. A queued job is ranked by
- * the same costs, but among the nodes that offer its resources (`../queue/offers.ts`).
+ * If there is only one candidate, it is chosen without waiting for a reply, unless it has GPUs: their
+ * current state comes with the reply. A queued job is ranked by the same costs, but among the nodes
+ * that offer its resources (`../queue/offers.ts`).
  *
  * @see docs/internals/decisions/0001-probe-and-reserve.md
  */
 import type { Context } from '../state/daemon-state.ts';
 import { createNonce, sendPacket } from '../gossip/send.ts';
+import { hasGpus } from '../load/free-resources.ts';
 import { requestReservation } from './reservations.ts';
 import { markFinished } from '../state/reservation-table.ts';
 import { recordPlacement, refuseWithoutNode } from './responses.ts';
@@ -74,7 +76,8 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
 
   const isFree = hasFreeCpu(cheapest, request.constraints);
   const selection = createSelection(context, request, evaluations, [...shortlist], cheapest);
-  if (candidates.length === 1 || (cheapest === self && isFree)) {
+  const needsGpuList = cheapest !== self && hasGpus(state, cheapest.nodeIndex);
+  if ((candidates.length === 1 && !needsGpuList) || (cheapest === self && isFree)) {
     reserveOn(context, selection, cheapest.nodeIndex);
     completeSelection(context, selection);
     return;

@@ -3,6 +3,7 @@
  * a fast link, and each node gets the delay of its own link in addition.
  */
 import type { Context } from '../state/daemon-state.ts';
+import { hasGpus } from '../load/free-resources.ts';
 import { linkDelayMs } from '../state/round-trips.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import { createEvaluator } from './evaluate.ts';
@@ -71,7 +72,7 @@ export function getDelayMs({ state, nowMs }: Context, nodeIndex: number): number
  * Returns whether a node may be chosen without its reply to the reservation, to save a round trip
  * that the user would notice. The reply would show that the node is alive, so it must have replied to
  * another placement a moment ago. The reply would also show whether another dispatcher was faster, so the node
- * must have a CPU to spare for that one.
+ * must have a CPU to spare for that one. And it must have no GPUs, whose state comes with the reply.
  */
 export function canSkipReply(
   { state, nowMs }: Context,
@@ -79,6 +80,7 @@ export function canSkipReply(
   { nodeIndex, node, lastResort }: Evaluation,
 ): boolean {
   if (node.rttMs < PROBE_TIMEOUT_MS || lastResort !== undefined) return false;
+  if (hasGpus(state, nodeIndex)) return false;
   const peer = state.roundTrips.peers.get(state.roster.nodes[nodeIndex]!.id);
   // After a reply, the shortest command takes one more round trip.
   const isAlive = peer !== undefined && nowMs - peer.repliedMs <= node.rttMs + EXTENDED_TIMEOUT_MS;

@@ -10,7 +10,7 @@ import { assignLockId, grantLock } from './reservations.ts';
 import { listForeignJobs } from '../load/foreign-jobs.ts';
 import { countReservedCpus } from '../state/reservation-table.ts';
 import { countGpus, getAccountId, isAccounted } from '../admission/accounts.ts';
-import { listReportedGpus } from '../load/free-resources.ts';
+import { hasGpus, listReportedGpus } from '../load/free-resources.ts';
 import { getLender } from '../wire/resource-request.ts';
 import type { Placement } from '../wire/control.ts';
 import type { NodeStatus, NodeState } from '../wire/node-status.ts';
@@ -52,6 +52,7 @@ export function recordPlacement(
 
   const isLocal = nodeIndex === state.selfIndex;
   const isolation = isLocal ? explainIsolation(context, client, constraints) : undefined;
+  const needsGpuList = !granted?.gpus && hasGpus(state, nodeIndex);
   const placement = {
     job,
     node: name,
@@ -61,6 +62,7 @@ export function recordPlacement(
     ...(!isLocal && { rttMs: estimateRttMs(state.roundTrips, node, placedMs) }),
     ...(nice !== undefined && { nice }),
     ...(lockId !== undefined && { lock: grantLock(state, nodeIndex, lockId, constraints) }),
+    ...(needsGpuList && { nodeGpus: listReportedGpus(state, nodeIndex) }),
     ...granted,
   };
 

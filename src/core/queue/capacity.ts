@@ -16,13 +16,18 @@ import { findRestriction } from '../placement/restrictions.ts';
 import { createEvaluationContext, findUserExclusion, evaluateNode } from '../placement/evaluate.ts';
 import type { Result } from '../result.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
-import { HAS_GPUS, LOAD_REPORT_BYTES, readFlags, readNodeId } from '../wire/load-report.ts';
+import { LOAD_REPORT_BYTES, readNodeId } from '../wire/load-report.ts';
 import {
   describeResources,
   describeAvailability,
   describeForeignHolders,
 } from './pending-reasons.ts';
-import { getCapacity, listEmptiestSharedGpus, listNodeGpus } from '../load/free-resources.ts';
+import {
+  getCapacity,
+  hasGpus,
+  listEmptiestSharedGpus,
+  listNodeGpus,
+} from '../load/free-resources.ts';
 import { getLender, type ResourceRequest, toResourceRequest } from '../wire/resource-request.ts';
 import type { PendingJob } from '../state/queue-state.ts';
 
@@ -117,16 +122,13 @@ function hasReported({ selfIndex, table }: DaemonState, nodeIndex: number): bool
 
 /** Returns whether the node could meet the request when idle, even if it is down now. */
 function hasCapacity(state: DaemonState, nodeIndex: number, resources: ResourceRequest): boolean {
-  const { reports } = state.table;
-  const at = nodeIndex * LOAD_REPORT_BYTES;
-  const isSelf = nodeIndex === state.selfIndex;
   const { totalCpus, totalBytes } = getCapacity(state, nodeIndex);
   if (resources.cpus > Math.ceil(totalCpus) || resources.memoryBytes > totalBytes) return false;
   const gpus = listNodeGpus(state, nodeIndex);
   // The node's report says that it has GPUs, but its GPU list has not arrived. Assume that the GPUs
   // suffice, because in a large cluster, a node may send the list only after this daemon has
   // announced a pending job to it.
-  if (!isSelf && gpus.length === 0 && (readFlags(reports, at) & HAS_GPUS) !== 0) return true;
+  if (gpus.length === 0 && hasGpus(state, nodeIndex)) return true;
   const isSuitable = (gpu: Gpu): boolean =>
     gpu.state !== 'unusable' && gpu.totalBytes >= resources.gpuMemoryBytes;
   return gpus.filter(isSuitable).length >= resources.gpus;

@@ -4,6 +4,8 @@
  * submitted (`pending-jobs.ts`).
  */
 import type { Context } from '../state/daemon-state.ts';
+import { sendGpus } from '../gossip/dissemination.ts';
+import { hasGpus } from '../load/free-resources.ts';
 import { sendPacket } from '../gossip/send.ts';
 import { advanceSequence, localReport } from '../load/local-load.ts';
 import { encodeLoadReport } from '../wire/load-report.ts';
@@ -43,8 +45,11 @@ function sendOffers(context: Context): boolean {
       receiveOffer(context, state.selfIndex, job, gpus);
       continue;
     }
+    const nodeIndex = state.roster.indexById.get(dispatcher)!;
+    // A job without GPUs must know which ones to avoid.
+    if (gpus.length === 0 && hasGpus(state, state.selfIndex)) sendGpus(context, [nodeIndex]);
     // Job IDs may start over when a daemon restarts, so the offer also carries the dispatcher's epoch.
-    const epoch = state.replayState.epochs[state.roster.indexById.get(dispatcher)!]!;
+    const epoch = state.replayState.epochs[nodeIndex]!;
     advanceSequence(context);
     const report = encodeLoadReport(localReport(state, context.nowMs));
     sendPacket(context, dispatcher, {

@@ -12,7 +12,7 @@
  * that socket, which additionally accepts `drain` and `undrain`.
  */
 import * as v from 'valibot';
-import { grantedGpuSchema } from '../gpus.ts';
+import { type Gpu, grantedGpuSchema } from '../gpus.ts';
 import { type Infer, nonNegative, parseJson, unsigned } from '../schema.ts';
 import type { DaemonInfo, Counters, DecisionReport, JobReport } from './control-report.ts';
 import type { ControlRequest } from './control-request.ts';
@@ -82,6 +82,8 @@ const replySchema = v.variant('op', [
     cpus: v.exactOptional(unsigned),
     /** The only GPUs that the job may use. */
     gpus: v.exactOptional(v.array(grantedGpuSchema)),
+    /** For a job without GPUs on a node that has some, their state, so that it can avoid them. */
+    nodeGpus: v.exactOptional(v.array(v.custom<Gpu>(isObject))),
     /** Present if the job must take a resource lock. */
     lock: v.exactOptional(lockGrantSchema),
     /** The best of the nodes that a build could use if the client warmed them up. */

@@ -294,6 +294,10 @@ export const frameTypes = {
   'spool-report': { code: 59, fields: { blockedMs: 8, hasLostOutput: 1 } },
   /** From the agent to the client. Like NOTICE, but printed after all of the command's output. */
   summary: { code: 60, fields: { message: 'text' } },
+  /** To the client, before RUN_LOCAL: a `NAME=value` entry for the command's environment. */
+  variable: { code: 61, fields: { entry: 'text' } },
+  /** Like NOTICE, but printed only if the current attempt is still running after the delay. */
+  'delayed-notice': { code: 62, fields: { delayMs: 4, message: 'text' } },
 } as const satisfies Record<string, FrameLayout>;
 
 /** The grace period is a fraction of the lease, within these bounds. */

@@ -4,6 +4,7 @@
  */
 import { uptime } from 'node:os';
 import {
+  type GpuProcess,
   type GpuReading,
   type GpuUsage,
   classifyGpu,
@@ -27,22 +28,39 @@ export function startGpuMonitor(options: Pick<DshdOptions, 'procfs' | 'sysfs'>):
   const nvidia = startNvidiaMonitor(process.env, sysfs);
   // The cards are enumerated only once, because GPUs are not hot-plugged.
   const amdCards = listAmdCards(`${sysfs}/class/drm`);
+  let owners: ReadonlyMap<number, string> = new Map();
   return {
     read() {
       const readings = [...nvidia.readings(), ...amdCards.map(readAmdCard)];
       if (readings.length === 0) return [];
+      const processes = nvidia.processes();
+      owners = updateOwners(owners, processes, procfs);
       const usage: GpuUsage = {
         locks: parseGpuLocks(readText(`${procfs}/net/unix`) ?? ''),
-        processes: nvidia.processes(),
+        processes,
         uptimeSeconds: Math.floor(uptime()),
         getUserName,
-        getProcessOwner: (pid) => getProcessOwner(procfs, pid),
+        getProcessOwner: (pid) => owners.get(pid)!,
         isDescendant: createAncestryTest(procfs),
       };
       return readings.map((reading) => classifyGpu(reading, usage));
     },
     close: nvidia.close,
   };
+}
+
+/**
+ * Returns the owner of each process. One that has exited keeps its owner until the driver's readings
+ * catch up, so that the GPU is not hidden from its user's next command.
+ */
+function updateOwners(
+  previous: ReadonlyMap<number, string>,
+  processes: readonly GpuProcess[],
+  procfs: string,
+): Map<number, string> {
+  return new Map(
+    processes.map(({ pid }) => [pid, getProcessOwner(procfs, pid) || (previous.get(pid) ?? '')]),
+  );
 }
 
 /**

@@ -29,6 +29,8 @@ const STALE_MS = 10_000;
  */
 const BACKOFF_MS = { min: 1000, max: 60_000 } as const;
 const PROCESS_POLL_INTERVAL_MS = 5000;
+/** The processes are also listed once a GPU's memory use has changed by this much, to find its user. */
+const MEMORY_CHANGE_BYTES = 2 ** 30;
 const LINE_BYTES_MAX = 4096;
 
 /**
@@ -42,7 +44,7 @@ export function startNvidiaMonitor(environment: NodeJS.ProcessEnv, sysfs: string
   const poller = createProcessPoller(environment);
   const query = new GpuQuery(environment, (reading) => {
     readings.set(reading.id, { reading, atMs: performance.now() });
-    poller.start();
+    poller.onReading(reading);
   });
 
   void query.start();
@@ -120,29 +122,42 @@ class GpuQuery {
 
 /** Periodically lists the processes that use a GPU. */
 interface ProcessPoller extends Pick<NvidiaMonitor, 'processes' | 'close'> {
-  /** Starts polling. Later calls have no effect. */
-  start(): void;
+  /** Polls at once if this is a GPU's first reading, or if its memory use has changed. */
+  onReading(reading: GpuReading): void;
 }
 
 function createProcessPoller(environment: NodeJS.ProcessEnv): ProcessPoller {
+  /** The memory use of each GPU when it last caused a poll. */
+  const polledBytes = new Map<string, number>();
   let processes: readonly GpuProcess[] = [];
   let timer: NodeJS.Timeout | undefined;
-  let isClosed = false;
+  let phase: 'waiting' | 'polling' | 'closed' = 'waiting';
+
+  function schedule(delayMs: number): void {
+    clearTimeout(timer);
+    timer = setTimeout(() => void poll(), delayMs);
+  }
 
   async function poll(): Promise<void> {
+    phase = 'polling';
     const argv = [PROGRAM, `--query-compute-apps=${processFields}`, FORMAT];
     const output = await readProgramOutput(argv, { env: environment, timeout: STALE_MS });
     if (output !== undefined) processes = parseGpuProcesses(output);
-    if (!isClosed) timer = setTimeout(() => void poll(), PROCESS_POLL_INTERVAL_MS);
+    if (phase !== 'polling') return;
+    phase = 'waiting';
+    schedule(PROCESS_POLL_INTERVAL_MS);
   }
 
   return {
-    start() {
-      timer ??= setTimeout(() => void poll(), 0);
+    onReading({ id, usedBytes = 0 }) {
+      const changeBytes = Math.abs(usedBytes - (polledBytes.get(id) ?? Infinity));
+      if (phase !== 'waiting' || changeBytes < MEMORY_CHANGE_BYTES) return;
+      polledBytes.set(id, usedBytes);
+      schedule(0);
     },
     processes: () => processes,
     close() {
-      isClosed = true;
+      phase = 'closed';
       clearTimeout(timer);
     },
   };

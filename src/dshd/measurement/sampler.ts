@@ -13,19 +13,23 @@ const SAMPLE_INTERVAL_MS = 200;
  */
 const IDLE_SAMPLE_INTERVAL_MS = 1000;
 
+/** The ways to bring a sample forward. Periodic sampling starts with the first call. */
+interface Sampler {
+  sample(): void;
+  /** Schedules the next sample after the short interval, as when an idle period ends. */
+  sampleSoon(): void;
+}
+
 /**
  * Samples the local node's load periodically. Samples are less frequent while the daemon is idle,
  * because sampling accounts for most of an idle daemon's CPU use.
- *
- * @returns A function that schedules the next sample after the short interval. Call it at startup,
- *   and when an idle period ends.
  */
 export function createSampler(
   engine: Engine,
   measurer: Measurer,
   gpuMonitor: GpuMonitor,
   readMountSupport: () => MountSupport,
-): () => void {
+): Sampler {
   let timer: NodeJS.Timeout | undefined;
 
   function schedule(ms: number): void {
@@ -44,5 +48,5 @@ export function createSampler(
     schedule(engine.needsCurrentLoad() ? SAMPLE_INTERVAL_MS : IDLE_SAMPLE_INTERVAL_MS);
   }
 
-  return () => schedule(SAMPLE_INTERVAL_MS);
+  return { sample, sampleSoon: () => schedule(SAMPLE_INTERVAL_MS) };
 }

@@ -1,0 +1,90 @@
+/** Gathers the facts that decide which GPUs a command sees (`core/gpu-visibility.ts`). */
+import type { ChosenNode } from '../../core/command/placement.ts';
+import {
+  type GpuVisibility,
+  hideTakenGpus,
+  showGrantedGpus,
+  UNRESTRICTED,
+} from '../../core/gpu-visibility.ts';
+import type { Gpu } from '../../core/gpus.ts';
+import { readCommandText } from '../../core/wire/command.ts';
+import { readUser } from '../../os/user.ts';
+import { parseEnvironment } from '../request.ts';
+import type { Channel } from '../transport/channel.ts';
+import { runQuery } from '../transport/query.ts';
+import { TIME_SCALE } from '../transport/time-scale.ts';
+import type { Invocation } from './invocation.ts';
+import type { PreparedNode } from './prepare-node.ts';
+
+/** A command that sees no GPU is told so only after this long, so that short ones stay quiet. */
+const NOTICE_DELAY_MS = 10_000;
+/** A placement's list of GPUs is replaced if a login or an upload has taken longer than this. */
+const GPU_LIST_AGE_MS_MAX = 1000;
+
+/** The name and the ID of the account that each channel has logged in to. */
+const remoteUserNames = new WeakMap<Channel, readonly string[]>();
+
+/** Returns which GPUs a command sees that its client is about to run. */
+export function planLocalGpus(invocation: Invocation, placement: ChosenNode): GpuVisibility {
+  const { node, nodeGpus } = placement;
+  if (!nodeGpus) return UNRESTRICTED;
+  const userNames = [readUser().name, String(process.getuid!())];
+  return decide(invocation, { node, gpus: nodeGpus, userNames }, []);
+}
+
+/**
+ * Returns which GPUs a command sees that a runner is about to start. Never rejects.
+ *
+ * @param preparationMs The time since the command was placed.
+ */
+export async function planRunnerGpus(
+  invocation: Invocation,
+  { placement, channel, files }: PreparedNode,
+  preparationMs: number,
+): Promise<GpuVisibility> {
+  const { request, services } = invocation;
+  const { node, nodeGpus } = placement;
+  if (placement.gpus) return showGrantedGpus(node, placement.gpus);
+  if (!nodeGpus) return UNRESTRICTED;
+
+  const isStale = preparationMs > GPU_LIST_AGE_MS_MAX;
+  const gpus = (isStale && (await services.placer.listGpus(request, node))) || nodeGpus;
+  const hasNamedUser = gpus.some(({ state, user }) => state === 'used' && user !== '');
+  const userNames = hasNamedUser ? await queryUserNames(channel) : [];
+  const login = files.launchParameters.loginEnvironment ?? [];
+  const loginEntries = login.map((entry) => Buffer.from(entry).toString());
+  return decide(invocation, { node, gpus, userNames }, loginEntries);
+}
+
+/** Has the client show the notice about hidden GPUs, if the command turns out to run for long. */
+export function scheduleGpuNotice({ request, reply }: Invocation, { notice }: GpuVisibility): void {
+  const isForegroundRecipe = request.isUnderMake && request.detached === undefined;
+  if (notice === undefined || request.isRecipe || isForegroundRecipe) return;
+  const delayMs = Math.round(NOTICE_DELAY_MS * TIME_SCALE);
+  reply({ type: 'delayed-notice', delayMs, message: notice });
+}
+
+function decide(
+  { request }: Invocation,
+  facts: { node: string; gpus: readonly Gpu[]; userNames: readonly string[] },
+  loginEntries: readonly string[],
+): GpuVisibility {
+  const { environment: entries } = readCommandText(request.command);
+  const environment = parseEnvironment([...loginEntries, ...entries]);
+  return hideTakenGpus({ ...facts, environment, isDetached: request.detached !== undefined });
+}
+
+/**
+ * Asks a node for the user's account, whose name may differ from the local one. If that fails,
+ * returns none, so that no GPU counts as the user's own.
+ */
+async function queryUserNames(channel: Channel): Promise<readonly string[]> {
+  if (remoteUserNames.has(channel)) return remoteUserNames.get(channel)!;
+  // The account may have no name.
+  const argv = ['/bin/sh', '-c', 'id -un; id -u'];
+  const fields = { arguments: argv, nullDevices: 0b101, usesNodeLogin: true };
+  const result = await runQuery(channel, fields).catch(() => undefined);
+  if (!result?.isSuccess) return [];
+  remoteUserNames.set(channel, result.output.split('\n').filter(Boolean));
+  return remoteUserNames.get(channel)!;
+}
