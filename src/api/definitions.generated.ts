@@ -60,7 +60,7 @@ export interface JobOptions {
   readonly detach?: string | boolean | undefined;
   /** `--include PATH`: with NODE or --sync, copy PATH although git ignores it; may be repeated, and --sync remembers it. */
   readonly include?: string | readonly string[] | undefined;
-  /** `--name NAME`: show NAME instead of the command in job lists. */
+  /** `--name NAME`: name the job; dshctl and --after accept NAME in place of its ID. */
   readonly name?: string | undefined;
   /** `--array INDICES`: run one task for each of INDICES, such as 1-100 or 0-90:10,95; with %N appended, at most N at a time. */
   readonly array?: string | undefined;

@@ -52,6 +52,7 @@ const placeholderKinds = [
   ['NODE', 'nodes'],
   ['NODE,...', 'node-list'],
   ['JOB', 'jobs'],
+  ['JOB,...', 'job-list'],
   ['HOST', 'hosts'],
   ['USER', 'users'],
   ['FILE', 'files'],

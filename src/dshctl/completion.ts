@@ -1,13 +1,15 @@
-/** Lists the node names and job IDs that the completion scripts request. */
+/** Lists the node names and the job IDs and names that the completion scripts request. */
 import { connectDaemon } from '../clients/daemon/control-client.ts';
+import { qualifyForViewer } from '../core/jobs/job-state.ts';
+import type { JobReport } from '../core/wire/control-report.ts';
+import { readUser } from '../os/user.ts';
+import { withoutTaskSuffix } from './jobs/job-id.ts';
 
 /** A user is waiting at the prompt, so a stalled daemon must not block for long. */
 const CANDIDATES_TIMEOUT_MS = 2000;
 const FINISHED_CANDIDATES_MAX = 100;
-/** Matches the indices in an ID such as `41_[5-9]`. */
-const INDEX_RANGE_PATTERN = /_\[.*/;
 
-/** Returns all node names or all job IDs, or none if no daemon is running. Exits if the daemon stalls. */
+/** Returns all node names, or the IDs and names of jobs, or none if no daemon is running. Exits if the daemon stalls. */
 export async function listCandidates(kind: 'nodes' | 'jobs'): Promise<string[]> {
   setTimeout(() => process.exit(1), CANDIDATES_TIMEOUT_MS).unref();
   const daemon = await connectDaemon();
@@ -17,8 +19,19 @@ export async function listCandidates(kind: 'nodes' | 'jobs'): Promise<string[]> 
     const { listJobs } = await import('./jobs/list.ts');
     const history = { sinceMs: 0, limit: FINISHED_CANDIDATES_MAX, pollWaitMs: 0 };
     const jobs = await listJobs(daemon, history);
-    return [...new Set(jobs.map(({ id }) => id.replace(INDEX_RANGE_PATTERN, '')))];
+    return [...new Set(jobs.flatMap(listJobWords))];
   } finally {
     daemon.close();
   }
+}
+
+/** Returns the ways to refer to a job: its ID, that of its array, and its name if it is the user's. */
+function listJobWords(job: JobReport): string[] {
+  const viewer = readUser().name;
+  const { id, name, user } = qualifyForViewer(job, viewer);
+  return [
+    withoutTaskSuffix(id),
+    ...(id.endsWith(']') ? [] : [id]),
+    ...(name && user === viewer ? [name] : []),
+  ];
 }

@@ -5,6 +5,7 @@ import type { JobResponse } from '../core/wire/job-frames.ts';
 import type { Request } from '../core/wire/request.ts';
 import {
   findMissingProgramError,
+  resolveAfter,
   toSubmission,
   validateExclusions,
   validateRequest,
@@ -13,6 +14,7 @@ import { listSubmitters } from '../clients/jobs/submitters.ts';
 import { readLaunch } from '../os/processes/process-attributes.ts';
 import { identifyProcess } from '../os/processes/process-tree.ts';
 import { checkCaller } from './caller.ts';
+import { queryJobs } from './queries.ts';
 import type { Service } from './service-state.ts';
 import { submitJob } from './submit.ts';
 import { bootId } from './supervision.ts';
@@ -36,7 +38,8 @@ export async function submitDetachedJob(
   const key = [bootId, pidNamespace, pid, identifyProcess(pid)?.startTicks].join('-');
   const launch = readLaunch(pid);
   const notice = await validateExclusions(request, launch);
-  const submission = await toSubmission(request, launch);
+  const dependency = await resolveAfter(request, launch, (query) => queryJobs(service, query));
+  const submission = await toSubmission(request, launch, dependency);
   const submitters = listSubmitters(pid);
   const id = await submitJob(service, client, key, { submission, launch, submitters });
   return {

@@ -18,11 +18,11 @@ const POLL_LIMITS = { timeout: 30_000, maxBuffer: 64 * 2 ** 20 };
 /** Stores a job durably. It counts as pending until its node responds. */
 export function followJob(service: Service, request: JobServiceRequest<'follow'>): void {
   const { submitters, ...source } = request;
-  const { id, environment = [] } = source;
+  const { id, name, environment = [] } = source;
   const tasks: Task[] = [{ number: id, state: 'pending', earlierAttempts: [] }];
   const job = { id, command: '', constraints: { cpus: 0 }, submittedMs: Date.now(), tasks } as Job;
   const daemonSocket = getVariable({ environment }, 'DSH_SOCKET');
-  const copy = { ...job, daemonSocket, source, copiedMs: Date.now() };
+  const copy = { ...job, name, daemonSocket, source, copiedMs: Date.now() };
   service.store.saveCopy(copy);
   service.store.addSubmitters(copy, submitters);
   void pollNodes(service);

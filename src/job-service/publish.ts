@@ -65,7 +65,7 @@ function getVersion({ job, task, group }: JobRow): string {
     task.startedMs,
     task.disconnectedMs,
     task.finishedMs,
-    JSON.stringify([task.usage, job.progress]),
+    JSON.stringify([task.usage, task.gpuIndexes, job.progress]),
     task.pendingReason?.text,
     group?.size,
   ].join();

@@ -32,9 +32,20 @@ export function queryJobs(service: Service, query: Query, freshSinceMs = 0): Job
 
 function selectByQuery(service: Service, query: Query, hasCopies: boolean): JobTask[] {
   const { store } = service;
+  if (query.names) return selectNamed(service, query.names, query.ids ?? []);
+  if (query.isLatest) return listTasks([...store.listLatest(), ...store.copies.values()]);
   if (query.ids) return selectTasks(service, query.ids);
   if (query.shells) return listTasks(store.listUnacknowledged(query.shells));
   return selectRecent(service, query, hasCopies ? store.copies.values() : []);
+}
+
+function selectNamed(
+  { store }: Service,
+  names: readonly string[],
+  ids: readonly string[],
+): JobTask[] {
+  const identified = ids.flatMap((id) => findTasks(id, store.find)[0]?.job ?? []);
+  return listTasks([...new Set([...identified, ...store.listNamed(names)])]);
 }
 
 function annotate(service: Service, { job, task }: JobTask, freshSinceMs: number): Task {

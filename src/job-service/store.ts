@@ -48,6 +48,18 @@ export class JobStore {
     return this.#selectJobs('SELECT id FROM jobs WHERE key = ?', key)[0];
   }
 
+  /** Returns the jobs and copies that have one of these names. */
+  listNamed(names: readonly string[]): Job[] {
+    const sql = `SELECT id FROM jobs WHERE record ->> 'name' IN (SELECT value FROM json_each(?))`;
+    const copies = [...this.copies.values()].filter(({ name }) => name && names.includes(name));
+    return [...this.#selectJobs(sql, JSON.stringify(names)), ...copies];
+  }
+
+  /** Returns the job that was submitted last, if there is one. */
+  listLatest(): Job[] {
+    return this.#selectJobs('SELECT id FROM jobs ORDER BY id DESC LIMIT 1');
+  }
+
   /** Returns the jobs that have an unfinished task, oldest first. */
   listUnfinished(): Job[] {
     for (const job of this.#unfinished) {

@@ -8,6 +8,9 @@ import { findClusterId } from '../installation/membership.ts';
 import { findNativeProgram } from '../os/native-programs.ts';
 import { readUser } from '../os/user.ts';
 
+/** Tells a remote dshctl the name of its own node, so that it never forwards a request again. */
+export const TARGET_NODE_VARIABLE = 'DSH_TARGET_NODE';
+
 interface DshctlCall {
   readonly argv: string[];
   readonly options: { readonly cwd: string; readonly env: NodeJS.ProcessEnv };
@@ -25,7 +28,10 @@ export function buildDshctlCall(
   const flags = ['--localhost=node', '--node-system', '--node-dir', realHome, '-H', node];
   const argv = [findNativeProgram('dsh'), ...flags, '--sh', dshctlCommand(node, args, env)];
   // The root directory exists on every node.
-  return { argv, options: { cwd: '/', env: { ...env, DSH_SHOW: 'internal' } } };
+  return {
+    argv,
+    options: { cwd: '/', env: { ...env, DSH_SHOW: 'internal', [TARGET_NODE_VARIABLE]: node } },
+  };
 }
 
 /** Returns the shell command that runs `dshctl ARGS` on another host. */

@@ -175,7 +175,7 @@ async function placeCommand(
       ? { key: reuseKey, placement, untilMs: performance.now() + reusableMs }
       : undefined;
   const reservation = daemon.trackReservation(link, job, details, reuse);
-  const explanation = request.verbosity < 2 ? [] : await explain(link, job);
+  const explanation = request.verbosity < 2 ? [] : await explain(link, job, request.detached);
   return { ...placement, reservation, explanation };
 }
 
@@ -267,12 +267,20 @@ function toPlacement(request: JobRequest, reply: PlacedReply): ChosenNode {
 }
 
 /** Returns the explanation for `-vv`. If the daemon has none, the command runs without it. */
-async function explain(link: DaemonLink, job: number): Promise<readonly string[]> {
+async function explain(
+  link: DaemonLink,
+  job: number,
+  detachedId?: string,
+): Promise<readonly string[]> {
   const reply = await link.explain(job).catch(() => undefined);
   if (reply?.op !== 'explained') return [];
   // Import the table library lazily, because only `dsh -vv` needs it and it would slow down the
   // agent's start. The import fails if dsh was rebuilt since the agent started, but the command
   // already has a node and should still run.
   const table = await import('../../core/placement/decision-table.ts').catch(() => undefined);
-  return table?.formatDecision(reply.decision) ?? ['cannot explain the choice; reinstall dsh'];
+  return (
+    table?.formatDecision(reply.decision, undefined, detachedId) ?? [
+      'cannot explain the choice; reinstall dsh',
+    ]
+  );
 }

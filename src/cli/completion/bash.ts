@@ -50,13 +50,13 @@ _dsh_delegate() {
 
 # Adds the candidates for a value of kind $1 to COMPREPLY.
 _dsh_suggest() {
-  local candidates prefix=
+  local candidates prefix='' separator=$'\n'
   case $1 in
-    'choices '*) candidates=@{1#* } ;;
+    'choices '*) candidates=@{1#* } separator=' ' ;;
     nodes | jobs) candidates=$(dshctl __complete "$1" 2>/dev/null) ;;
-    node-list)
+    node-list | job-list)
       prefix=@{cur%"@{cur##*,}"}
-      candidates=$(dshctl __complete nodes 2>/dev/null)
+      candidates=$(dshctl __complete "@{1%-list}s" 2>/dev/null)
       ;;
     users) candidates=$(compgen -u) ;;
     hosts) _known_hosts_real -a -- "$cur" ;;
@@ -66,8 +66,10 @@ _dsh_suggest() {
   # Avoids compgen -W, which would perform shell expansion on the names.
   local -a names
   local name
-  read -rd '' -a names <<<"@{candidates-}"
+  IFS=$separator$'\n' read -rd '' -a names <<<"@{candidates-}"
   for name in "@{names[@]}"; do
+    # A job's name may contain any character.
+    [[ $1 != job* ]] || printf -v name %q "$name"
     [[ $prefix$name != "$cur"* ]] || COMPREPLY+=("$prefix$name")
   done
   [[ ! @{candidates-} ]] || __ltrim_colon_completions "$cur"

@@ -12,6 +12,7 @@ const candidatesByKind: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> 
   nodes: '(dshctl __complete nodes 2>/dev/null)',
   'node-list': '(__fish_complete_list , "dshctl __complete nodes" 2>/dev/null)',
   jobs: '(dshctl __complete jobs 2>/dev/null)',
+  'job-list': '(__fish_complete_list , "dshctl __complete jobs" 2>/dev/null)',
   hosts: '(__fish_print_hostnames)',
   users: '(__fish_complete_users)',
   files: '(__fish_complete_path (commandline -ct))',

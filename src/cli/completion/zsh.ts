@@ -13,6 +13,7 @@ const actions: Readonly<Record<Exclude<ValueKind, 'choices'>, string>> = {
   nodes: '_dsh_nodes',
   'node-list': '_sequence _dsh_nodes',
   jobs: '_dsh_jobs',
+  'job-list': '_sequence _dsh_jobs',
   hosts: '_hosts',
   users: '_users',
   files: '_files',

@@ -153,7 +153,12 @@ With NODE, dsh copies the project and the active conda environment or virtualenv
 
 With \`--sync\`, PATH stays included in the project's later commands, on every node, until you delete it or run \`dshctl uninclude\`. It must not lead through a symbolic link.`,
     )
-    .option('--name <NAME>', 'show NAME instead of the command in job lists')
+    .option(
+      '--name <NAME>',
+      `name the job; dshctl and --after accept NAME in place of its ID
+
+Job lists show NAME instead of the command.`,
+    )
     .option(
       '--array <INDICES>',
       `run one task for each of INDICES, such as 1-100 or 0-90:10,95; with %N appended, at most N at a time
@@ -164,7 +169,7 @@ Each task finds its index in \`DSH_ARRAY_INDEX\`, and has an ID such as \`41_4\`
       '--after <JOB,...>',
       `start only after these jobs have succeeded
 
-If one of them fails or is canceled, this job fails without starting. Slurm's conditions work too, such as \`afterany:41\` and \`afternotok:41\`.`,
+Each JOB is an ID or a name. If one of them fails or is canceled, this job fails without starting. Slurm's conditions work too, such as \`afterany:41\` and \`afternotok:41\`.`,
     );
 }
 

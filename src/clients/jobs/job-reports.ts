@@ -9,6 +9,7 @@ import {
   type Task,
 } from '../../core/detached/job.ts';
 import { getOutcome } from '../../core/detached/transitions.ts';
+import { prefixIdsInReason } from '../../core/jobs/job-state.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { signalName } from '../../os/processes/signals.ts';
@@ -58,6 +59,7 @@ export function toJobReport(row: JobRow, nowMs: number): JobReport {
   const { state, pendingReason, result, startedMs, disconnectedMs, finishedMs, pid } = task;
   // The step of an srun is not among the processes of its allocation.
   const usage = job.batch?.owner ? undefined : task.usage;
+  const reason = pendingReason?.text ?? result?.message;
   const secondsAgo = (ms: number): number => Math.max(0, nowMs - ms) / 1000;
   const clean = (text: string | undefined) => text && cleanText(text, TEXT_CHARACTERS_MAX);
 
@@ -72,9 +74,10 @@ export function toJobReport(row: JobRow, nowMs: number): JobReport {
     node: task.node ?? '',
     cpus: task.grant?.cpus ?? job.constraints.cpus,
     gpus: job.constraints.wait?.gpus || undefined,
+    gpuIndexes: task.gpuIndexes,
     taskCount: row.group?.size,
     progress: job.progress,
-    reason: clean(pendingReason?.text ?? result?.message),
+    reason: clean(reason && prefixIdsInReason(reason, job.source ? `${job.source.node}:` : '')),
     isBlocked: pendingReason && !['resources', 'priority'].includes(pendingReason.kind),
     attempts: task.earlierAttempts.length + (task.node ? 1 : 0),
     placedSecondsAgo: secondsAgo(job.submittedMs),

@@ -1,4 +1,7 @@
 /** Validates the request of `dsh --detach`, and converts it for the job service. */
+import { hostname } from 'node:os';
+import { toAfterQuery, toDependency } from '../../core/detached/after-option.ts';
+import type { Job } from '../../core/detached/job.ts';
 import { checkDetachable } from '../../core/locality/descriptors.ts';
 import { exitStatuses } from '../../core/outcome.ts';
 import { checkExclusions, hasExclusions } from '../../core/placement/exclusions.ts';
@@ -50,11 +53,15 @@ export function findMissingProgramError(request: Request): Error | undefined {
   return Object.assign(new Error(request.missingProgram), { status: exitStatuses.notFound });
 }
 
-/** Returns the job that a request describes. Its dependencies may have the prefix `node:`. */
+/**
+ * Returns the job that a request describes.
+ *
+ * @param dependency The result of `resolveAfter`.
+ */
 export async function toSubmission(
   request: Request,
   launch: Launch,
-  node = '',
+  dependency: string,
 ): Promise<Submission> {
   const { only, cpus, memoryBytes, wait, remoteShell, array, retries } = request;
   const { argv } = readCommandText(request.command);
@@ -71,7 +78,7 @@ export async function toSubmission(
     constraints: { only, exclude, cpus, memoryBytes, ...getMountNeed(request), ...queueing },
     remoteShell,
     array,
-    dependency: toDependency(request.after.join(), node),
+    dependency,
     ifUnsatisfiable: 'failed',
     retries,
   };
@@ -96,11 +103,29 @@ async function listNodeNames({ environment }: Launch): Promise<string[] | undefi
   return nodes?.map(({ name }) => name);
 }
 
-const AFTER_SEPARATOR = /(?<=[,?:])/;
-const BEFORE_BARE_ID = /(?<=^|[,?])(?=\d)/g;
+/**
+ * Converts `--after` to the dependency of a new job.
+ *
+ * @param listJobs Answers a `list` request from the caller's job store.
+ * @param target The node to which the job is handed over, if that is not the local one.
+ * @throws If it names no job, several jobs, or a job of another node.
+ */
+export async function resolveAfter(
+  request: Request,
+  launch: Launch,
+  listJobs: (query: ReturnType<typeof toAfterQuery>) => Promise<readonly Job[]> | readonly Job[],
+  target?: string,
+): Promise<string> {
+  const after = request.after.join();
+  if (after === '') return '';
+  const node = target ?? (await findLocalNodeName(launch));
+  const jobs = await listJobs(toAfterQuery(after));
+  const dependency = toDependency(after, { node, isLocal: target === undefined, jobs });
+  if (!dependency.ok) throw new Error(dependency.reason);
+  return dependency.value;
+}
 
-/** Converts --after to Slurm's syntax: removes `node:`, and gives bare IDs the type `afterok`. */
-function toDependency(after: string, node: string): string {
-  const parts = after.split(AFTER_SEPARATOR).filter((part) => !node || part !== `${node}:`);
-  return parts.join('').replaceAll(BEFORE_BARE_ID, 'afterok:');
+async function findLocalNodeName({ environment }: Launch): Promise<string> {
+  const daemon = await connectOrStartDaemon(fromEnvironmentEntries(environment));
+  return (await daemon?.about().finally(daemon.close))?.node ?? hostname();
 }

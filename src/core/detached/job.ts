@@ -46,6 +46,8 @@ export interface Task extends Attempt {
   readonly isLogIncomplete?: boolean | undefined;
   /** Not stored, but added to the pending tasks of a listing. */
   readonly pendingReason?: PendingReason;
+  /** Which GPUs a running task holds. Only in a copy, because a local job's daemon knows that. */
+  readonly gpuIndexes?: readonly number[] | undefined;
 }
 
 interface Attempt {
@@ -136,12 +138,15 @@ export function formatAttemptName({ job, task }: JobTask): string {
   return `job-${job.key}-${task.number}-${task.earlierAttempts.length}`;
 }
 
-/** Matches `17`, `17_3` and `17_[1-5%2]`, and captures the number and the indices. */
-export const JOB_ID_PATTERN = /^(\d{1,15})(?:_\[?([\d,:-]+)(?:%\d+)?\]?|_\*)?$/;
+/**
+ * Matches `17`, `17_3` and `17_[1-5%2]`, and captures the number and the indices. It also captures the
+ * end of `17_[1,3,...]`, which is how a long list of pending tasks is shown.
+ */
+export const JOB_ID_PATTERN = /^(\d{1,15})(?:_\[?([\d,:-]+?)(,\.\.\.)?(?:%\d+)?\]?|_\*)?$/;
 
 /** Returns the tasks that an ID selects. A malformed ID selects none. */
 export function findTasks(id: string, findJob: JobFinder): JobTask[] {
-  const [, digits, ranges] = JOB_ID_PATTERN.exec(id) ?? [];
+  const [, digits, ranges, ellipsis] = JOB_ID_PATTERN.exec(id) ?? [];
   if (digits === undefined) return [];
   const number = Number(digits);
   const job = findJob(number);
@@ -153,7 +158,12 @@ export function findTasks(id: string, findJob: JobFinder): JobTask[] {
 
   // Most arrays have no gaps, so a long list of IDs needs no search for each one.
   const guess = job.tasks[Number(ranges) - job.tasks[0]!.index!];
-  if (guess?.index === Number(ranges)) return [{ job, task: guess }];
+  if (guess?.index === Number(ranges) && !ellipsis) return [{ job, task: guess }];
   const indices = new Set(parseIndices(ranges));
-  return job.tasks.filter(({ index }) => indices.has(index!)).map((task) => ({ job, task }));
+  const lastIndex = ellipsis ? Math.max(...indices) : Infinity;
+  return job.tasks
+    .filter(
+      ({ index, state }) => indices.has(index!) || (index! > lastIndex && state === 'pending'),
+    )
+    .map((task) => ({ job, task }));
 }

@@ -10,7 +10,8 @@ type ArrayRow = Pick<JobReport, 'id' | 'progress'> & { user?: string; from?: str
 export function describeArrays(rows: readonly ArrayRow[]): string[] {
   const lines = new Map<string, string>();
   for (const { id, user, from, progress } of rows) {
-    const owner = [user, from].filter(Boolean).join('@');
+    // Another user's ID already starts with their name.
+    const owner = id.includes('/') ? '' : [user, from].filter(Boolean).join('@');
     const arrayId = id.replace(/_[^_]*$/, '');
     const title = owner ? `array ${arrayId} of ${owner}` : `array ${arrayId}`;
     if (!progress || lines.has(title)) continue;

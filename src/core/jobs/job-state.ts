@@ -39,16 +39,24 @@ export function qualifyForViewer<Job extends JobReport>(job: Job, viewer: string
   return isForeground(job) || job.user === viewer ? job : prefixJobIds(job, `${job.user}/`);
 }
 
-/** Matches the ID in a pending reason such as `waiting for job 17`, and each in `afterok:1:2_3`. */
-const REASON_ID_PATTERN = /(?<=^waiting for job |\bafter[a-z]*(?::[\d_*]+)*:)(?=\d)/g;
+/** Puts a prefix such as `newton:` before a job's ID, and before the IDs in its reason. */
+export function prefixJobIds<Job extends Pick<JobReport, 'id' | 'reason'>>(
+  job: Job,
+  prefix: string,
+): Job {
+  const reason = job.reason && prefixIdsInReason(job.reason, prefix);
+  return { ...job, id: `${prefix}${job.id}`, reason };
+}
 
-/** Puts a prefix such as `newton:` before a job's ID, and before the IDs of the jobs that it waits for. */
-export function prefixJobIds<Job extends JobReport>(job: Job, prefix: string): Job {
-  return {
-    ...job,
-    id: `${prefix}${job.id}`,
-    reason: job.reason?.replaceAll(REASON_ID_PATTERN, prefix),
-  };
+/**
+ * Matches the start of each ID in the reasons that name jobs: `job 17 is`, `waiting for job 17` and
+ * a dependency such as `afterok:1:2_3`.
+ */
+const REASON_ID_PATTERN = /(?<=^(?:waiting for )?job |\bafter[a-z]*(?::[\d_*]+)*:)(?=f?\d)/g;
+
+/** Puts a prefix before the IDs in the reason why a job is pending or has failed. */
+export function prefixIdsInReason(reason: string, prefix: string): string {
+  return reason.replaceAll(REASON_ID_PATTERN, () => prefix);
 }
 
 /** Counts the jobs in a state, including each task of an array. */

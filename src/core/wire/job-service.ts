@@ -124,12 +124,16 @@ export const requestSchema = v.variant('op', [
     submitters: v.optional(lineage),
   }),
   /**
-   * Responds with jobs, each with only its selected tasks. Without `ids`, these are the unfinished
+   * Responds with jobs, each with only its selected tasks. By default, these are the unfinished
    * tasks, and the last `limit` that have finished since `sinceMs`.
    */
   v.object({
     op: v.literal('list'),
     ids: v.optional(ids),
+    /** Selects the jobs and followed jobs with these names, in addition to those of `ids`. */
+    names: v.optional(v.array(v.string())),
+    /** Selects the last job and all followed jobs, one of which is the user's latest. */
+    isLatest: v.optional(v.boolean()),
     /** Selects the jobs that the first of these which has submitted any has not acknowledged. */
     shells: v.optional(lineage),
     sinceMs: v.optional(v.number()),
@@ -142,7 +146,9 @@ export const requestSchema = v.variant('op', [
     op: v.literal('follow'),
     node: v.string(),
     id: unsigned,
-    ...v.pick(submissionSchema, ['directory', 'remoteShell']).entries,
+    ...v.pick(submissionSchema, ['name', 'directory', 'remoteShell']).entries,
+    /** By the local clock, unlike the time in the node's record. */
+    submittedMs: v.optional(v.number()),
     /** The environment with which to reach the node. `callJobService` adds it. */
     environment: v.optional(v.array(bytes)),
     submitters: v.optional(lineage),

@@ -10,7 +10,7 @@ export function defineCompletion(program: Command): void {
     .summary('print a completion script for your shell')
     .description(
       'Print a shell completion script for dsh and dshctl. It completes subcommands, options, ' +
-        'node names, job IDs, and the command that dsh is to run. Installing dsh already puts ' +
+        'node names, job IDs and names, and the command that dsh is to run. Installing dsh already puts ' +
         'these scripts where the shells find them. bash needs the bash-completion package.',
     )
     .addArgument(new Argument('<SHELL>', 'the shell').choices(['bash', 'zsh', 'fish'] as const))

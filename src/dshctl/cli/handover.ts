@@ -22,7 +22,7 @@ function defineFetch(program: Command): void {
         'A later fetch updates the directory, unless it would overwrite a file that you have changed there. ' +
         'The exit status is 1 after such a conflict, or if commits or a file other than a link cannot be fetched.',
     )
-    .argument('<JOB...>', 'job ID, such as kepler:41')
+    .argument('<JOB...>', 'job name, or ID such as kepler:41')
     .option('--into <DIR>', 'use DIR instead of dsh-results, also in later fetches of the job')
     .addHelpText(
       'after',
@@ -45,7 +45,7 @@ function defineClean(program: Command): void {
       'Delete the snapshots of finished jobs whose results all have an unchanged local copy. Jobs that are chained with --after share a snapshot, which stays until all of them can be cleaned. ' +
         'The workspace of dsh --sync for a project DIR, or the storage of dsh --node-dir DIR, is deleted only if you name it as HOST:DIR, and no command is using it. Without arguments, their names are listed.',
     )
-    .argument('[JOB...]', 'job ID, such as kepler:41, or HOST:DIR (default: all jobs)')
+    .argument('[JOB...]', 'job name, ID such as kepler:41, or HOST:DIR (default: all jobs)')
     .option(
       '--force',
       'also delete unfetched results and commits, the files that only a workspace has, and the fetched files that a handed-over job has removed or shrunk',

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from '@commander-js/extra-
 import { formatExamples } from '../../cli/program.ts';
 import { durationMs, integer } from '../../cli/option-values.ts';
 import { parseSignal } from '../../os/processes/signals.ts';
-import { type JobId, parseJobId } from '../jobs/job-id.ts';
+import type { JobId } from '../jobs/job-id.ts';
 import { printJson } from '../../cli/output.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
 
@@ -14,12 +14,13 @@ export function defineJobs(program: Command): void {
     .summary('list jobs, or explain the placement of one')
     .description(
       'List the running and pending jobs that were submitted from the local node. ' +
-        'Detached and batch jobs have IDs such as 41, array tasks 41_4, jobs that were handed over newton:41, and foreground commands f17.\n\n' +
-        "With JOB, show that job's state, command, directory and last output, and explain its placement: what it requested, which " +
+        'Detached and batch jobs have IDs such as 41, array tasks 41_4, jobs that were handed over newton:41, jobs of other users ben/41, and foreground commands f17. ' +
+        'Wherever a JOB is expected, its --name works too. If several jobs have that name, jobs and logs take the newest, and other commands refuse.\n\n' +
+        "With JOB, show that job's state, GPUs, command, directory and last output, and explain its placement: what it requested, which " +
         'nodes were excluded and why, and the placement cost of each eligible node. For a ' +
         'pending job, show who holds the resources that it needs. For an array, list its tasks.',
     )
-    .argument('[JOB]', 'job ID, such as 41, 41_4, f17 or newton:41', parseJobArgument);
+    .argument('[JOB]', JOB_HELP);
   addFilterOptions(jobs)
     .optionsGroup('Options:')
     .option(
@@ -44,12 +45,14 @@ export function defineJobs(program: Command): void {
     )
     .action(async (job, options, command) => {
       const { finished, failed, user, node, limit, all } = options;
-      if (job && (finished || failed || user || node || limit || all)) {
+      if (job !== undefined && (finished || failed || user || node || limit || all)) {
         command.error('JOB cannot be used with --all or a filter');
       }
-      if (job) {
+      if (job !== undefined) {
+        const { selectJobs } = await import('../jobs/job-selection.ts');
         const { printJobExplanation } = await import('../jobs/explain.ts');
-        process.exitCode = await printJobExplanation(job, options);
+        const [id] = await selectJobs([job], 'newest');
+        process.exitCode = await printJobExplanation(id!, options);
       } else {
         const { showJobs } = await import('../jobs/command.ts');
         process.exitCode = await showJobs(options);
@@ -78,8 +81,8 @@ function addFilterOptions<Args extends unknown[]>(jobs: Command<Args>) {
 /** Adds the hidden command that other nodes poll for the jobs that they have handed over. */
 function defineRecords(program: Command): void {
   program.command('__records <ID...>', { hidden: true }).action(async (ids) => {
-    const { callJobService } = await import('../../clients/jobs/job-client.ts');
-    printJson(await callJobService({ op: 'list', ids }));
+    const { listRecords } = await import('../jobs/list.ts');
+    printJson(await listRecords(ids));
   });
 }
 
@@ -93,20 +96,31 @@ export function defineLogs(program: Command): void {
         'For a batch job, print its output file. Logs are retained for 30 days, and up to 4 GiB in total; beyond that, old logs above 1 MiB are deleted first. ' +
         'A log that exceeds 1 GiB keeps its beginning and its end.',
     )
-    .argument('<JOB...>', DETACHED_ID_HELP, collectJobArguments)
+    .argument('[JOB...]', `${DETACHED_JOB_HELP} (default: your latest job)`)
     .option(
       '-f, --follow',
       'print new output until the job finishes, and exit with its exit status\n\n' +
         'The exit status is the same as for `dshctl wait`. Ctrl-C leaves the job running.',
     )
+    .option(
+      '-n, --lines <N>',
+      'start N lines before the end of each log\n\n' +
+        'The rest is neither read nor transferred. Once a line exceeds 64 KiB, as that of a progress bar does, each of its carriage returns counts as the end of a line.',
+      integer(0, 999_999_999),
+    )
     .option('--label', 'start each line with the task ID (default for several array tasks)')
     .addHelpText(
       'after',
-      formatExamples(['Start a job and follow it', 'dshctl logs -f "$(dsh --detach make test)"']),
+      formatExamples(
+        ['Follow your latest job', 'dshctl logs -f'],
+        ['Show the end of a named job', 'dshctl logs -n 20 train'],
+      ),
     )
     .action(async (jobs, options) => {
+      const { selectLatestJob, selectOwnJobs } = await import('../jobs/job-selection.ts');
       const { logs } = await import('../jobs/logs.ts');
-      process.exitCode = await logs(jobs, options);
+      const ids = jobs.length > 0 ? await selectOwnJobs(jobs, 'newest') : [await selectLatestJob()];
+      process.exitCode = await logs(ids, options);
     });
 }
 
@@ -121,7 +135,7 @@ export function defineWait(program: Command): void {
         "command line determines the exit status: it is that job's own exit status, 128+N if " +
         'signal N killed the job, or 123 if dsh lost track of the job, as when its node reboots.',
     )
-    .argument('[JOB...]', DETACHED_ID_HELP, collectJobArguments)
+    .argument('[JOB...]', DETACHED_JOB_HELP)
     .option(
       '-a, --all',
       'wait for all of your unfinished detached jobs, and count those that this shell has submitted\n\n' +
@@ -141,10 +155,10 @@ export function defineWait(program: Command): void {
         ['Wait for at most an hour', 'dshctl wait --timeout 1h newton:41'],
       ),
     )
-    .action(async (jobs = [], options, command) => {
+    .action(async (jobs, options, command) => {
       expectJobsOrAll(command, jobs, options);
       const { runWaitCommand } = await import('../jobs/wait.ts');
-      process.exitCode = await runWaitCommand(jobs, options);
+      process.exitCode = await runWaitCommand(await selectExactJobs(jobs), options);
     });
 }
 
@@ -159,7 +173,7 @@ export function defineKill(program: Command): void {
         'For a job submitted from another node, put the name of that node before the ID, as in ' +
         'newton:17.',
     )
-    .argument('[JOB...]', 'job ID, such as 41, 41_4, f17 or newton:41', collectJobArguments)
+    .argument('[JOB...]', JOB_HELP)
     .option('-a, --all', 'signal all of your jobs that dshctl jobs lists, also foreground ones')
     .addOption(
       new Option(
@@ -176,10 +190,10 @@ export function defineKill(program: Command): void {
         ['Kill a job without a grace period', 'dshctl kill -s KILL 17'],
       ),
     )
-    .action(async (jobs = [], options, command) => {
+    .action(async (jobs, options, command) => {
       expectJobsOrAll(command, jobs, options);
       const { kill } = await import('../jobs/kill.ts');
-      process.exitCode = await kill(jobs, options.signal);
+      process.exitCode = await kill(await selectExactJobs(jobs), options.signal);
     });
 }
 
@@ -192,7 +206,7 @@ export function defineRerun(program: Command): void {
       'Run finished detached jobs again, with their original options, working directory and ' +
         'environment, and print their IDs. A job keeps its ID, and appends to its log.',
     )
-    .argument('[JOB...]', DETACHED_ID_HELP, collectJobArguments)
+    .argument('[JOB...]', DETACHED_JOB_HELP)
     .option(
       '--failed',
       'rerun only the failed and canceled tasks of each JOB; without JOB, all failed jobs started ' +
@@ -207,32 +221,29 @@ export function defineRerun(program: Command): void {
         'dshctl rerun --failed 41 && dshctl wait 41',
       ]),
     )
-    .action(async (jobs = [], options, command) => {
+    .action(async (jobs, options, command) => {
       if (!options.failed && jobs.length === 0) command.error('expected JOB... or --failed');
       const { rerun } = await import('../jobs/rerun.ts');
-      process.exitCode = await rerun(jobs, options);
+      process.exitCode = await rerun(await selectExactJobs(jobs), options);
     });
 }
 
-const DETACHED_ID_HELP = 'ID of a detached job, such as 41, 41_4 or newton:41';
+const JOB_HELP = 'job name, or ID such as 41, 41_4, f17 or newton:41';
+const DETACHED_JOB_HELP = 'name or ID of a detached job, such as 41, 41_4 or newton:41';
 
 function expectJobsOrAll(
   command: Pick<Command, 'error'>,
-  jobs: readonly JobId[],
+  jobs: readonly string[],
   { all = false },
 ): void {
   const hasJobs = jobs.length > 0;
   if (hasJobs === all) command.error('expected either JOB... or --all');
 }
 
-function parseJobArgument(text: string): JobId {
-  const id = parseJobId(text);
-  if (id) return id;
-  throw new InvalidArgumentError('expected a job ID such as 41, 41_4, f17 or newton:41');
-}
-
-function collectJobArguments(text: string, previous: readonly JobId[] = []): readonly JobId[] {
-  return [...previous, parseJobArgument(text)];
+/** Returns the jobs that the arguments of a command refer to. Throws for an ambiguous name. */
+async function selectExactJobs(words: readonly string[]): Promise<JobId[]> {
+  const { selectOwnJobs } = await import('../jobs/job-selection.ts');
+  return selectOwnJobs(words, 'refuse');
 }
 
 /** These would act on a job's client instead of its command; see `native/client/process/signals.h`. */

@@ -110,7 +110,7 @@ function printJobs(jobs: readonly JobReport[], { failed, finished = failed, all 
   const rows = jobs.map((job) => qualifyForViewer(job, viewer));
   const columns = finished ? finishedColumns : listUnfinishedColumns(jobs);
   printLines(formatTable(all ? [fromColumn, ...columns] : columns, rows, screen));
-  for (const line of describeArrays(jobs)) printDiagnostic(line);
+  for (const line of describeArrays(rows)) printDiagnostic(line);
   if (jobs.length === 0 && screen.isTerminal) {
     printDiagnostic(finished ? 'no matching jobs' : 'no running or pending jobs; try --finished');
   }

@@ -1,7 +1,13 @@
-/** Implements `dshctl jobs JOB`, which describes one job and explains its placement. */
+/** Implements `dshctl jobs JOB`, which describes one job and its GPUs, and explains its placement. */
 import { formatTaskId, type JobTask } from '../../core/detached/job.ts';
 import { describeArrays } from '../../core/jobs/array-progress.ts';
-import { isForeground } from '../../core/jobs/job-state.ts';
+import {
+  type GpuRow,
+  isHoldingGpus,
+  listGpuRows,
+  withGpuUtilization,
+} from '../../core/jobs/job-gpus.ts';
+import { isForeground, prefixIdsInReason, prefixJobIds } from '../../core/jobs/job-state.ts';
 import { formatDecision } from '../../core/placement/decision-table.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { formatTable } from '../../core/text/text-table.ts';
@@ -10,11 +16,12 @@ import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printJson, printLines } from '../../cli/output.ts';
 import type { DaemonLink } from '../../clients/daemon/control-client.ts';
 import { toJobReport } from '../../clients/jobs/job-reports.ts';
+import { formatJobGpus } from '../nodes/gpu-table.ts';
 import { detectScreen } from '../screen.ts';
 import { finishedColumns } from './columns.ts';
-import type { JobId } from './job-id.ts';
-import { findOwnTasks, withOptionalDaemon } from './list.ts';
-import { readLogTail } from './logs.ts';
+import { formatJobId, getIdPrefix, type JobId } from './job-id.ts';
+import { findOwnTasks, withGpuIndexes, withOptionalDaemon } from './list.ts';
+import { readLogTail } from './log-tail.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
 
 interface Explanation {
@@ -22,7 +29,9 @@ interface Explanation {
   readonly reports: readonly JobReport[];
   /** The first of `reports`. */
   readonly job: JobReport;
-  /** Empty for a foreground job. */
+  /** The GPUs that the tasks hold. */
+  readonly gpus: readonly GpuRow[];
+  /** Empty for a foreground job, and for another user's. */
   readonly tasks: readonly JobTask[];
   /** The daemon has no decision if the job is still pending, or was placed too long ago. */
   readonly decision: DecisionReport | undefined;
@@ -35,51 +44,76 @@ export function printJobExplanation(jobId: JobId, { json = false }): Promise<num
   return runOnSubmittingNodes([jobId], json ? ['jobs', '--json'] : ['jobs'], (id) =>
     withOptionalDaemon(async (daemon) => {
       const explanation = await queryExplanation(daemon, id);
-      const { job, decision, reports } = explanation;
-      if (json) printJson({ job, decision, ...(job.id !== id && { tasks: reports }) });
+      if (json) printJson(toJson(formatJobId(id), explanation));
       else printLines(formatExplanation(id, explanation));
       return dshctlStatuses.success;
     }),
   );
 }
 
-async function queryExplanation(daemon: DaemonLink | undefined, id: string): Promise<Explanation> {
+async function queryExplanation(daemon: DaemonLink | undefined, id: JobId): Promise<Explanation> {
   const published = (await daemon?.jobs()) ?? [];
-  const tasks = isForeground({ id }) ? [] : await findOwnTasks(id);
-  const reports = isForeground({ id })
-    ? published.filter((each) => each.id === id)
-    : tasks.map((row) => toJobReport(row, Date.now()));
-  const [job] = reports;
-  if (!job) throw new Error(`no job ${id} was submitted from this node; see dshctl jobs --all`);
+  const isOwnDetached = id.user === undefined && !isForeground({ id: id.job });
+  const tasks = isOwnDetached ? await findOwnTasks(id.job) : [];
+  const rows = isOwnDetached
+    ? tasks.map((row) => withGpuIndexes(toJobReport(row, Date.now()), published))
+    : published.filter((row) => isSelected(row, id));
+  if (rows.length === 0) {
+    throw new Error(
+      `no job ${formatJobId(id)} was submitted from this node; see dshctl jobs --all`,
+    );
+  }
 
-  const placement = published.find((each) => each.id === id && each.user === job.user)?.job;
+  const prefix = getIdPrefix(id);
+  const nodes = daemon && rows.some(isHoldingGpus) ? await daemon.nodes() : [];
+  const reports = rows.map((row) => prefixJobIds(withGpuUtilization(row, nodes), prefix));
+  const gpus = listGpuRows(nodes, reports).filter(({ jobs }) => jobs.length > 0);
+
+  const placement = published.find(
+    (each) => each.id === id.job && each.user === rows[0]!.user,
+  )?.job;
   const reply = placement ? await daemon?.explain(placement) : undefined;
   const decision = reply?.op === 'explained' ? reply.decision : undefined;
-  const refusal = reply?.op === 'refused' ? reply.reason : undefined;
-  return { reports, job, tasks, decision, refusal };
+  const refusal = reply?.op === 'refused' ? prefixIdsInReason(reply.reason, prefix) : undefined;
+  return { reports, job: reports[0]!, gpus, tasks, decision, refusal };
 }
 
-function formatExplanation(id: string, explanation: Explanation): string[] {
-  const { reports, job, tasks, decision, refusal } = explanation;
+/** Returns whether a row of the daemon's list is the given job, or one of its tasks. */
+function isSelected(row: JobReport, { user = row.user, job }: JobId): boolean {
+  return row.user === user && (row.id === job || row.id.startsWith(`${job}_`));
+}
+
+function toJson(id: string, { job, decision, reports, gpus }: Explanation) {
+  return {
+    job,
+    decision,
+    ...(job.id !== id && { tasks: reports }),
+    ...(gpus.length > 0 && { gpus: gpus.map((gpu) => ({ ...gpu, jobs: undefined })) }),
+  };
+}
+
+function formatExplanation(jobId: JobId, explanation: Explanation): string[] {
+  const { reports, job, gpus, tasks, decision, refusal } = explanation;
+  const id = formatJobId(jobId);
   const screen = detectScreen();
-  const lines = formatTable(finishedColumns, reports, screen);
+  const lines = [...formatTable(finishedColumns, reports, screen), ...formatJobGpus(gpus, screen)];
   if (decision) lines.push(...formatDecision(decision, screen, id));
   if (refusal !== undefined) lines.push(refusal);
   else if (job.reason && reports.length === 1) lines.push(`job ${id}: ${job.reason}`);
-  return [...lines, ...describeJob(job, tasks)];
+  return [...lines, ...describeJob(job, tasks, getIdPrefix(jobId))];
 }
 
-function describeJob(report: JobReport, tasks: readonly JobTask[]): string[] {
+function describeJob(report: JobReport, tasks: readonly JobTask[], prefix: string): string[] {
   const lines = [...describeArrays([report]), `command: ${report.command}`];
   if (tasks[0]) lines.push(`directory: ${tasks[0].job.directory}`);
-  return [...lines, ...describeLog(tasks)].map((line) => cleanText(line, Infinity));
+  return [...lines, ...describeLog(tasks, prefix)].map((line) => cleanText(line, Infinity));
 }
 
 /** Of an array, shows the log of the first failed task, or else that of the last started one. */
-function describeLog(tasks: readonly JobTask[]): string[] {
+function describeLog(tasks: readonly JobTask[], prefix: string): string[] {
   const failed = tasks.find(({ task }) => task.state === 'failed');
   const shown = failed ?? tasks.findLast(({ task }) => task.node);
   if (!shown) return [];
-  const tail = readLogTail(shown).map((line) => `  ${line}`);
-  return tail.length === 0 ? [] : [`end of the log of ${formatTaskId(shown)}:`, ...tail];
+  const tail = readLogTail(shown.task).map((line) => `  ${line}`);
+  return tail.length === 0 ? [] : [`end of the log of ${prefix}${formatTaskId(shown)}:`, ...tail];
 }

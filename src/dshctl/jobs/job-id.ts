@@ -1,23 +1,43 @@
-/** Parses job IDs as users write them: `41`, `41_4`, `f17` or `newton:41`. */
+/** Parses job IDs as users write them: `41`, `41_4`, `f17`, `newton:41` or `ben/41`. */
 import { JOB_ID_PATTERN } from '../../core/detached/job.ts';
 
-/** A job ID, split into its node and the ID on that node. */
+/** A job ID, split into its parts. */
 export interface JobId {
+  /** The owner, if that is another user. Each user numbers their own detached jobs. */
+  readonly user?: string | undefined;
   /** The node from which the job was submitted; undefined for the local node. */
   readonly node: string | undefined;
+  /** The ID on that node. */
   readonly job: string;
 }
 
-const NODE_AND_JOB_PATTERN = /^(?:([\p{L}\p{N}_.:-]+):)?(.*)$/u;
+/** Captures the user, the node and the rest. */
+const PARTS_PATTERN = /^(?:([^\s/]+)\/)?(?:([\p{L}\p{N}_.:-]+):)?(.*)$/u;
+/** Matches the `_4` of `my_node:41_4`, but no part of the name of a node or a user. */
+const TASK_SUFFIX_PATTERN = /_[^_:/]*$/;
 const FOREGROUND_ID_PATTERN = /^f\d{1,15}$/;
 
 /** Parses a job ID, or returns undefined. A node name may contain colons, as IPv6 addresses do. */
 export function parseJobId(text: string): JobId | undefined {
-  const [, node, job = ''] = NODE_AND_JOB_PATTERN.exec(text) ?? [];
-  return FOREGROUND_ID_PATTERN.test(job) || JOB_ID_PATTERN.test(job) ? { node, job } : undefined;
+  const [, user, node, job = ''] = PARTS_PATTERN.exec(text) ?? [];
+  const isValid = FOREGROUND_ID_PATTERN.test(job) || JOB_ID_PATTERN.test(job);
+  return isValid ? { user, node, job } : undefined;
 }
 
 /** The inverse of `parseJobId`. */
-export function formatJobId({ node, job }: JobId): string {
-  return node === undefined ? job : `${node}:${job}`;
+export function formatJobId(id: JobId): string {
+  return `${getIdPrefix(id)}${id.job}`;
+}
+
+/**
+ * Returns what precedes the number in an ID, such as `newton:`. Every ID that is printed about that
+ * job gets the same prefix, so that it is valid where the user has typed the command.
+ */
+export function getIdPrefix({ user, node }: Omit<JobId, 'job'>): string {
+  return `${user === undefined ? '' : `${user}/`}${node === undefined ? '' : `${node}:`}`;
+}
+
+/** Returns the ID of a task's array, or an ID that has no task as it is. */
+export function withoutTaskSuffix(id: string): string {
+  return id.replace(TASK_SUFFIX_PATTERN, '');
 }

@@ -30,7 +30,7 @@ import {
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { printDiagnostic } from '../../cli/output.ts';
-import type { JobId } from './job-id.ts';
+import { formatJobId, type JobId } from './job-id.ts';
 import { findOwnTasks, listOwnJobIds } from './list.ts';
 import { killLocalCommand } from './local-command.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
@@ -56,9 +56,9 @@ export async function kill(jobs: readonly JobId[], signal: NodeJS.Signals): Prom
   }
 
   return runOnSubmittingNodes(ids, ['kill', '-s', signal], async (id) => {
-    const reason = await killJob(id);
+    const reason = await killJob(id.job);
     if (reason === undefined) return dshctlStatuses.success;
-    printDiagnostic(`job ${id}: ${reason}`);
+    printDiagnostic(`job ${formatJobId(id)}: ${reason}`);
     return dshctlStatuses.failure;
   });
 }

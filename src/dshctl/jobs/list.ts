@@ -7,9 +7,10 @@
  */
 import { hostname } from 'node:os';
 import * as v from 'valibot';
-import { type JobTask, listTasks } from '../../core/detached/job.ts';
+import { type Job, type JobTask, listTasks } from '../../core/detached/job.ts';
 import { orderJobs } from '../../core/jobs/job-order.ts';
-import { isFinished, isForeground } from '../../core/jobs/job-state.ts';
+import { isHoldingGpus, withGpuUtilization } from '../../core/jobs/job-gpus.ts';
+import { isFinished, isForeground, jobKey, prefixJobIds } from '../../core/jobs/job-state.ts';
 import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { type JobReport, jobReportSchema } from '../../core/wire/control-report.ts';
 import type { JobServiceRequest } from '../../core/wire/job-service.ts';
@@ -25,13 +26,11 @@ import { followRecordedJobs } from '../../handover/caller/records.ts';
 import { compareNames } from '../nodes/node-order.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic } from '../../cli/output.ts';
-import { type JobId, parseJobId } from './job-id.ts';
+import { type JobId, parseJobId, withoutTaskSuffix } from './job-id.ts';
 
 /** How long a listing waits for the nodes to which jobs were handed over. */
 export const POLL_WAIT_MS = 5000;
 
-/** Matches the `_4` of `my_node:41_4`, but no part of the node's name. */
-const TASK_SUFFIX_PATTERN = /_[^_:]*$/;
 /** Captures the `newton` of `newton:41`. */
 const NODE_PREFIX_PATTERN = /^(.*):/;
 
@@ -52,7 +51,33 @@ export async function listJobs(
   const published = (await daemon?.jobs()) ?? [];
   const others = published.filter((job) => isForeground(job) || job.user !== name);
   const nowMs = Date.now();
-  return orderJobs([...others, ...own.flatMap(toRows).map((row) => toJobReport(row, nowMs))]);
+  const reports = own.flatMap(toRows).map((row) => toJobReport(row, nowMs));
+  const withGpus = reports.map((report) => withGpuIndexes(report, published));
+  const nodes = daemon && withGpus.some(isHoldingGpus) ? await daemon.nodes() : [];
+  return orderJobs([...others, ...withGpus.map((report) => withGpuUtilization(report, nodes))]);
+}
+
+/** Adds the GPUs of a running detached job, which only the daemon that has placed it knows. */
+export function withGpuIndexes(report: JobReport, published: readonly JobReport[]): JobReport {
+  if (!report.gpus || report.state !== 'running' || report.gpuIndexes) return report;
+  const row = published.find(
+    (each) => jobKey(each) === jobKey(report) && each.node === report.node,
+  );
+  return { ...report, gpuIndexes: row?.gpuIndexes };
+}
+
+/** Returns the records of the user's jobs, with their GPUs, for the node that has handed them over. */
+export async function listRecords(ids: readonly string[]): Promise<Job[]> {
+  const jobs = await callJobService({ op: 'list', ids });
+  const hasGpus = jobs.some(({ constraints }) => constraints.wait?.gpus);
+  const published = (hasGpus && (await tryQueryDaemon((daemon) => daemon.jobs()))) || [];
+  return jobs.map((job) => ({
+    ...job,
+    tasks: job.tasks.map((task) => {
+      const { gpuIndexes } = withGpuIndexes(toJobReport({ job, task }, Date.now()), published);
+      return { ...task, gpuIndexes };
+    }),
+  }));
 }
 
 /** Like `withDaemon`, but tolerates a missing daemon if the user has detached jobs, which need none. */
@@ -82,7 +107,7 @@ export async function listOwnJobIds(hasForeground: boolean): Promise<JobId[]> {
     .filter((job) => job.user === name && !isFinished(job))
     .toReversed()
     .toSorted((a, b) => (a.disconnectedSecondsAgo ?? 0) - (b.disconnectedSecondsAgo ?? 0))
-    .map(({ id }) => id.replace(TASK_SUFFIX_PATTERN, ''));
+    .map(({ id }) => withoutTaskSuffix(id));
   return [...new Set(ids)].map((id) => parseJobId(id)!);
 }
 
@@ -100,10 +125,11 @@ export async function findOwnTasks(id: string): Promise<readonly JobTask[]> {
 
 /** Tells root how to reach another user's job. Each user numbers their jobs, so an ID may have several owners. */
 async function suggestOwners(id: string): Promise<string> {
-  const getJobNumber = (text: string): string => text.replace(TASK_SUFFIX_PATTERN, '');
   const published = (await tryQueryDaemon((daemon) => daemon.jobs())) ?? [];
   const owners = published
-    .filter((job) => getJobNumber(job.id) === getJobNumber(id) && job.user !== readUser().name)
+    .filter(
+      (job) => withoutTaskSuffix(job.id) === withoutTaskSuffix(id) && job.user !== readUser().name,
+    )
     .map(({ user }) => user);
   if (owners.length === 0) return "see dshctl jobs --all, or for another user's job, use sudo -u";
 
@@ -113,8 +139,8 @@ async function suggestOwners(id: string): Promise<string> {
 }
 
 /**
- * Returns the jobs of all nodes, sorted by the node from which they were submitted. Each node that
- * does not respond is reported on stderr.
+ * Returns the jobs of all nodes, sorted by the node from which they were submitted, and with IDs
+ * that are valid on the local node. Each node that does not respond is reported on stderr.
  *
  * @param filterArgs The filter options for the remote dshctl.
  */
@@ -134,11 +160,14 @@ export async function listClusterJobs(
     else responses.set(name, response);
   });
 
-  const jobs = nodes
-    .toSorted(compareNames)
-    .flatMap(({ name }) => responses.get(name)?.map((job) => ({ ...job, from: name })) ?? [])
-    // A job that was handed over is listed by its own node, if that has responded.
-    .filter(({ id }) => !responses.has(NODE_PREFIX_PATTERN.exec(id)?.[1] ?? ''));
+  const jobs = nodes.toSorted(compareNames).flatMap(({ name, self }) =>
+    (responses.get(name) ?? []).flatMap((job) => {
+      const owningNode = NODE_PREFIX_PATTERN.exec(job.id)?.[1];
+      // A job that was handed over is listed by its own node, if that has responded.
+      if (owningNode !== undefined && responses.has(owningNode)) return [];
+      return { ...(self || owningNode ? job : prefixJobIds(job, `${name}:`)), from: name };
+    }),
+  );
   return { jobs, isComplete: responses.size === nodes.length };
 }
 

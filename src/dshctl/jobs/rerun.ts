@@ -33,11 +33,10 @@ export async function rerun(
 
   const started: string[] = [];
   let status: number = dshctlStatuses.success;
-  for (const { node, job } of ids) {
+  for (const id of ids) {
     try {
-      const isRemote = node !== undefined && node !== localNode;
-      const tasks = isRemote ? await rerunRemote(node, job, change) : await rerunLocal(job, change);
-      started.push(...tasks.map((id) => formatJobId({ node, job: id })));
+      const isRemote = id.node !== undefined && id.node !== localNode;
+      started.push(...(await (isRemote ? rerunRemote(id, change) : rerunLocal(id, change))));
     } catch (error) {
       status = reportError(error);
     }
@@ -60,27 +59,28 @@ async function listFailedJobs(): Promise<JobId[]> {
   return ids.toSorted((a, b) => (a.node ?? '').localeCompare(b.node ?? ''));
 }
 
-async function rerunRemote(node: string, job: string, change: RerunChange): Promise<string[]> {
-  const args = ['rerun', ...optionsByChange[change], job];
-  const started = await queryJobsOn(node, args, v.object({ id: v.string() }));
+async function rerunRemote(id: JobId, change: RerunChange): Promise<string[]> {
+  const args = ['rerun', ...optionsByChange[change], formatJobId(id)];
+  const started = await queryJobsOn(id.node!, args, v.object({ id: v.string() }));
   // The service does not poll for a job that it has seen finish.
   for (const { source } of await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: 0 })) {
-    if (source?.node === node && source.id === Number.parseInt(job)) {
+    if (source && source.node === id.node && source.id === Number.parseInt(id.job)) {
       await callJobService({ ...source, submitters: listSubmitters() });
     }
   }
-  return started.map(({ id }) => id);
+  return started.map((each) => each.id);
 }
 
-async function rerunLocal(id: string, change: RerunChange): Promise<readonly string[]> {
+async function rerunLocal(jobId: JobId, change: RerunChange): Promise<string[]> {
+  const id = formatJobId(jobId);
   const started = await callJobService({
     op: 'change',
-    ids: [id],
+    ids: [jobId.job],
     change,
     submitters: listSubmitters(),
   });
-  if (started.length > 0) return started;
-  const { job, task } = (await findOwnTasks(id))[0]!;
+  if (started.length > 0) return started.map((job) => formatJobId({ ...jobId, job }));
+  const { job, task } = (await findOwnTasks(jobId.job))[0]!;
   if (job.batch?.owner) {
     throw new Error(`job ${id}: it needs the terminal of its srun; run srun again`);
   }

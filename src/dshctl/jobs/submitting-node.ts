@@ -2,27 +2,30 @@
 import { hostname } from 'node:os';
 import * as v from 'valibot';
 import { validate } from '../../core/schema.ts';
-import { parseRemoteJson } from '../../ssh/remote-dshctl.ts';
+import { parseRemoteJson, TARGET_NODE_VARIABLE } from '../../ssh/remote-dshctl.ts';
 import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
 import { ReportedFailure } from '../../cli/exit-status.ts';
 import { runDshctlOn } from '../../ssh/remote-command.ts';
-import type { JobId } from './job-id.ts';
+import { formatJobId, type JobId } from './job-id.ts';
 
 /**
  * Handles the jobs in order. For a job that was submitted from the local node, calls `handleLocal`.
- * For any other job, runs `dshctl ARGS JOB` on the job's submitting node. Returns the first nonzero
+ * For any other job, runs `dshctl ARGS NODE:JOB` on the job's submitting node. Returns the first nonzero
  * exit status.
  */
 export async function runOnSubmittingNodes(
   ids: readonly JobId[],
   args: readonly string[],
-  handleLocal: (job: string) => Promise<number>,
+  handleLocal: (id: JobId) => Promise<number>,
 ): Promise<number> {
   const localNode = await findLocalNodeName(ids);
   let firstNonzeroStatus = 0;
-  for (const { node = localNode, job } of ids) {
+  for (const id of ids) {
+    const { node = localNode } = id;
     const status =
-      node === localNode ? await handleLocal(job) : await runDshctlOn(node, [...args, job]);
+      node === localNode
+        ? await handleLocal(id)
+        : await runDshctlOn(node, [...args, formatJobId(id)]);
     firstNonzeroStatus ||= status;
   }
   return firstNonzeroStatus;
@@ -53,8 +56,13 @@ export async function queryJobsOn<Job>(
   throw new Error(`${node}: invalid response from dshctl ${args[0]}: ${response.reason}`);
 }
 
-/** Returns the local node's name, or the host name if no daemon is running or no ID names a node. */
+/** Like `queryLocalNodeName`, but saves the query if no ID names a node. */
 export async function findLocalNodeName(ids: readonly JobId[]): Promise<string> {
-  if (!ids.some(({ node }) => node)) return hostname();
-  return (await tryQueryDaemon((daemon) => daemon.about()))?.node ?? hostname();
+  return ids.some(({ node }) => node) ? queryLocalNodeName() : hostname();
+}
+
+/** Returns the local node's name, or the host name if no daemon is running. */
+export async function queryLocalNodeName(): Promise<string> {
+  const target = process.env[TARGET_NODE_VARIABLE];
+  return target || ((await tryQueryDaemon((daemon) => daemon.about()))?.node ?? hostname());
 }

@@ -10,6 +10,7 @@ import {
 } from '../../core/detached/job.ts';
 import { getOutcome } from '../../core/detached/transitions.ts';
 import { describeArrays } from '../../core/jobs/array-progress.ts';
+import { prefixJobIds } from '../../core/jobs/job-state.ts';
 import { exitStatuses } from '../../core/outcome.ts';
 import { type Infer, unsigned } from '../../core/schema.ts';
 import { progressSchema } from '../../core/wire/control-report.ts';
@@ -22,7 +23,7 @@ import {
 import { ReportedFailure } from '../../cli/exit-status.ts';
 import { printJson, printDiagnostic } from '../../cli/output.ts';
 import { startSpinner } from '../../cli/progress.ts';
-import { formatJobId, type JobId } from './job-id.ts';
+import { formatJobId, getIdPrefix, type JobId } from './job-id.ts';
 import { findOwnTasks, listOwnJobIds } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
@@ -128,11 +129,12 @@ const PROGRESS_STEP_MS = 2000;
 
 /** Waits for one job. While a spinner shows an array's progress, it waits in short steps. */
 async function waitForJob(
-  { node, job }: JobId,
+  id: JobId,
   localNode: string,
   deadlineMs: number,
   isQuiet = false,
-): Promise<WaitResult[]> {
+): Promise<readonly WaitResult[]> {
+  const { node } = id;
   const isRemote = node !== undefined && node !== localNode;
   let spinner;
   // The first step only finds out whether there is progress to show.
@@ -141,10 +143,9 @@ async function waitForJob(
     for (;;) {
       const remainingMs = Math.max(0, deadlineMs - performance.now());
       const waitMs = Math.min(stepMs, remainingMs);
-      const tasks = isRemote
-        ? await waitRemote(node, job, waitMs, remainingMs)
-        : await waitLocal(job, waitMs);
-      const results = tasks.map((each) => ({ ...each, id: formatJobId({ node, job: each.id }) }));
+      const results = isRemote
+        ? await waitRemote(node, formatJobId(id), waitMs, remainingMs)
+        : await waitLocal(id, waitMs);
       if (remainingMs <= stepMs || results.every(({ status }) => status !== null)) return results;
 
       const [progress = ''] = describeArrays(results);
@@ -157,18 +158,18 @@ async function waitForJob(
   }
 }
 
-async function waitLocal(id: string, timeoutMs: number): Promise<readonly WaitResult[]> {
+async function waitLocal(id: JobId, timeoutMs: number): Promise<readonly WaitResult[]> {
   const signal = timeoutMs < Infinity ? AbortSignal.timeout(Math.ceil(timeoutMs)) : undefined;
   let tasks: readonly JobTask[] = [];
   try {
     tasks = listTasks(
-      await callJobService({ op: 'wait', ids: [id], until: 'finished' }, { signal }),
+      await callJobService({ op: 'wait', ids: [id.job], until: 'finished' }, { signal }),
     );
   } catch (error) {
     if (!signal?.aborted) throw error;
   }
-  if (tasks.length === 0) tasks = await findOwnTasks(id);
-  return tasks.map(toResultWithProgress);
+  if (tasks.length === 0) tasks = await findOwnTasks(id.job);
+  return tasks.map((each) => prefixJobIds(toResultWithProgress(each), getIdPrefix(id)));
 }
 
 function toResultWithProgress(each: JobTask): WaitResult {
@@ -191,7 +192,7 @@ async function waitRemote(node: string, jobId: string, stepMs: number, timeoutMs
     return await queryJobsOn(node, args, waitResultSchema, overdue);
   } catch (error) {
     if (!overdue.aborted) throw error;
-    printDiagnostic(`timed out waiting for ${node}:${jobId}; ${node} does not respond`);
+    printDiagnostic(`timed out waiting for ${jobId}; ${node} does not respond`);
     throw new ReportedFailure(exitStatuses.timeout);
   }
 }

@@ -10,6 +10,12 @@ export function formatGpus(rows: readonly GpuRow[], screen: Screen): string[] {
   return formatTable(gpuColumns, rows, screen);
 }
 
+/** Like `formatGpus`, for the GPUs of one job. It omits what matters only to other jobs. */
+export function formatJobGpus(rows: readonly GpuRow[], screen: Screen): string[] {
+  const columns = gpuColumns.filter(({ title }) => title !== 'available' && title !== 'user');
+  return formatTable(columns, rows, screen);
+}
+
 const gpuColors: { readonly [S in Gpu['state']]: Color } = {
   free: 'green',
   allocated: 'cyan',

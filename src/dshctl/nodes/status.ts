@@ -1,5 +1,7 @@
 /** Implements `dshctl status`, which lists all nodes of the cluster. */
-import { type GpuRow, listGpuRows } from '../../core/jobs/job-gpus.ts';
+import { type GpuRow, isHoldingGpus, listGpuRows } from '../../core/jobs/job-gpus.ts';
+import { qualifyForViewer } from '../../core/jobs/job-state.ts';
+import { readUser } from '../../os/user.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
@@ -55,7 +57,9 @@ async function formatStatus(nodes: readonly NodeStatus[]): Promise<string[]> {
 async function queryGpus(nodes: readonly NodeStatus[]): Promise<GpuRow[]> {
   if (!nodes.some(({ gpus }) => gpus)) return [];
   const jobs = await withDaemon((daemon) => daemon.jobs());
-  return listGpuRows(nodes.toSorted(compareNames), jobs);
+  const viewer = readUser().name;
+  const holders = jobs.filter(isHoldingGpus).map((job) => qualifyForViewer(job, viewer));
+  return listGpuRows(nodes.toSorted(compareNames), holders);
 }
 
 /** Returns a line for a node that dsh could not repair, or that runs another version. */

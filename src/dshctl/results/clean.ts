@@ -16,10 +16,13 @@ import { type HandoverSession, withSession } from '../../handover/caller/session
 import { findRemoteChanges } from '../../project/base.ts';
 import type { Entry } from '../../project/listing.ts';
 import { readLocalDigest } from '../../project/target.ts';
+import { selectRecordIds } from './record-ids.ts';
 import { isStorageName, removeStorage } from './storage.ts';
 
 /** Deletes the named snapshots and storage, or else all snapshots. Returns 1 if any was kept. */
-export async function clean(ids: readonly string[], { force = false }): Promise<number> {
+export async function clean(args: readonly string[], { force = false }): Promise<number> {
+  const jobs = await selectRecordIds(args.filter((each) => !isStorageName(each)));
+  const ids = [...jobs, ...args.filter(isStorageName)];
   let status: number = dshctlStatuses.success;
   const names = ids.length > 0 ? ids : [...listJobsWith('record'), ...listJobsWith('removed')];
   for (const name of new Set(names.map(findFirstJob))) {

@@ -40,6 +40,8 @@ import {
 } from '../../project/results-directory.ts';
 import { InterruptedError } from '../../project/rsync.ts';
 import { PROTECTED_REASON } from '../../project/target.ts';
+import { withoutTaskSuffix } from '../jobs/job-id.ts';
+import { selectRecordIds } from './record-ids.ts';
 
 const CHOOSE_DIRECTORY = 'choose another directory with --into';
 
@@ -50,10 +52,12 @@ const CHOOSE_DIRECTORY = 'choose another directory with --into';
  * @param into The parent of those directories, instead of the one that was used before.
  */
 export async function fetchResults(
-  ids: readonly string[],
+  jobs: readonly string[],
   into: string | undefined,
 ): Promise<number> {
   if (into === '') throw exitError('--into: expected a directory', dshctlStatuses.usage);
+  // The tasks of an array share their job's results.
+  const ids = (await selectRecordIds(jobs)).map(withoutTaskSuffix);
   let status: number = dshctlStatuses.success;
   for (const id of new Set(ids.map(findFirstJob))) {
     try {

@@ -6,6 +6,7 @@ import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
 import {
+  resolveAfter,
   toSubmission,
   validateExclusions,
   validateRequest,
@@ -37,6 +38,7 @@ import { addInactiveVirtualenvs } from './virtualenvs.ts';
 interface Preparation {
   readonly request: Request;
   readonly launch: Launch;
+  readonly dependency: string;
   readonly target: SessionTarget;
   readonly probe: ReachabilityRequest;
   /** Overlaps the login. Its errors surface where the result is needed. */
@@ -57,6 +59,12 @@ export async function handOver(
   validateRequest(request);
   checkNodeDirectories(request);
   const { target, probe } = await resolveNode(node, request);
+  const dependency = await resolveAfter(
+    request,
+    launch,
+    (query) => callJobService({ op: 'list', ...query }),
+    target.host.isLocal ? undefined : node,
+  );
   const notice = await validateExclusions(request, launch, true);
   if (notice) notify?.(notice);
   if (expectsLocalhost(request)) {
@@ -67,7 +75,7 @@ export async function handOver(
   const planning = planSnapshot(request);
   void Promise.allSettled([planning, followRecordedJobs().then(startJobService)]);
 
-  const preparation = { request, launch, target, probe, planning };
+  const preparation = { request, launch, dependency, target, probe, planning };
   try {
     await withSession(target, notify, (session) => submit(session, preparation, undefined));
   } catch (error) {
@@ -115,7 +123,7 @@ function expectsLocalhost({ localhostLists, localhostVariable }: Request): boole
  */
 async function submit(
   session: HandoverSession,
-  { request, launch, target, probe, planning }: Preparation,
+  { request, launch, dependency, target, probe, planning }: Preparation,
   obstacle: string | undefined,
 ): Promise<void> {
   const { node } = session;
@@ -129,7 +137,7 @@ async function submit(
   const complete = (snapshot: Snapshot): Promise<Snapshot> =>
     addInactiveVirtualenvs(session, request, snapshot, obstacle ?? mismatch);
   const minimumId = findUnusedJobNumber(node);
-  const submission = { ...(await toSubmission(request, launch, node)), minimumId };
+  const submission = { ...(await toSubmission(request, launch, dependency)), minimumId };
   const firstId = await findChain(session, submission);
   if (firstId === undefined) {
     const { job, manifest } = await createSnapshot(session, request, await complete(required));
@@ -166,7 +174,7 @@ async function startJob(
   const accepted = await session.call('submit', handover);
   const id = `${node}:${v.parse(unsigned, accepted.id)}`;
   record(id);
-  if (!target.host.isLocal) await followJob(target, accepted.id);
+  if (!target.host.isLocal) await followJob(target, accepted.id, handover.submission.name);
   await session.call('confirm').catch(({ message }: Error) => {
     throw new Error(`${message}; check dshctl jobs ${id} before you submit again`);
   });
@@ -179,8 +187,19 @@ async function startJob(
 }
 
 /** Adds a job to the local list. A failure is only reported, because the job runs anyway. */
-async function followJob({ host, remoteShell }: SessionTarget, id: number): Promise<void> {
-  const job = { node: host.name, id, directory: process.cwd(), remoteShell };
+async function followJob(
+  { host, remoteShell }: SessionTarget,
+  id: number,
+  name: string | undefined,
+): Promise<void> {
+  const job = {
+    node: host.name,
+    id,
+    name,
+    directory: process.cwd(),
+    remoteShell,
+    submittedMs: Date.now(),
+  };
   await callJobService({ op: 'follow', ...job, submitters: listSubmitters() }).catch(
     ({ message }: Error) => {
       printDiagnostic(`dshctl jobs may not list ${host.name}:${id}: ${message}`);

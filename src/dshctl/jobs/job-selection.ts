@@ -1,0 +1,137 @@
+/** Finds the jobs that the arguments of a command refer to, by ID or by name. */
+import { dshctlStatuses, exitError } from '../../cli/exit-status.ts';
+import { printDiagnostic } from '../../cli/output.ts';
+import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
+import { callJobService } from '../../clients/jobs/job-client.ts';
+import {
+  describeAmbiguity,
+  findNamedJobs,
+  sortNewestFirst,
+} from '../../core/detached/job-names.ts';
+import type { Job } from '../../core/detached/job.ts';
+import { isForeground } from '../../core/jobs/job-state.ts';
+import { readUser } from '../../os/user.ts';
+import { formatJobId, getIdPrefix, type JobId, parseJobId } from './job-id.ts';
+import { queryLocalNodeName } from './submitting-node.ts';
+
+/** What to do if several jobs have a name. Only a command that just shows a job may take the newest. */
+type IfAmbiguous = 'newest' | 'refuse';
+
+/** Splits `newton:train`. */
+const NODE_AND_NAME_PATTERN = /^(.+):([^:]+)$/;
+
+/**
+ * Like `selectJobs`, for a command that works only on the user's own jobs.
+ *
+ * @throws Also if a job is another user's.
+ */
+export async function selectOwnJobs(
+  words: readonly string[],
+  ifAmbiguous: IfAmbiguous,
+): Promise<JobId[]> {
+  const ids = await selectJobs(words, ifAmbiguous);
+  const other = ids.find(({ user }) => user !== undefined);
+  if (!other) return ids;
+  const fix = process.getuid!() === 0 ? `; use sudo -u ${other.user}` : '';
+  throw new Error(`job ${formatJobId(other)} belongs to ${other.user}${fix}`);
+}
+
+/**
+ * Returns the job that each word refers to. The ID of an existing job wins over a name. For
+ * `NODE:NAME`, the result may still have the name, which that node then resolves.
+ *
+ * @throws If a word is neither an ID nor a name, or is a name that is refused as ambiguous.
+ */
+export async function selectJobs(
+  words: readonly string[],
+  ifAmbiguous: IfAmbiguous,
+): Promise<JobId[]> {
+  const jobs = await listNamedJobs(words);
+  const ids: JobId[] = [];
+  for (const word of words) ids.push(await selectJob(word, jobs, ifAmbiguous));
+  return ids.map((id) => (id.user === readUser().name ? { ...id, user: undefined } : id));
+}
+
+/**
+ * Returns the detached job that the user has submitted last from this node.
+ *
+ * @throws If there is none.
+ */
+export async function selectLatestJob(): Promise<JobId> {
+  const [job] = sortNewestFirst(await callJobService({ op: 'list', isLatest: true }));
+  if (!job) throw new Error('you have no detached job; start one with dsh --detach');
+  return toJobId(job);
+}
+
+/** Returns the jobs that the words may name. IDs keep working if the job service has failed. */
+async function listNamedJobs(words: readonly string[]): Promise<readonly Job[]> {
+  const names = words
+    .filter((id) => !isForeground({ id }))
+    .flatMap((word) => [word, NODE_AND_NAME_PATTERN.exec(word)?.[2] ?? word]);
+  if (names.length === 0) return [];
+  try {
+    return await callJobService({ op: 'list', names });
+  } catch (error) {
+    if (words.every(parseJobId)) return [];
+    throw error;
+  }
+}
+
+async function selectJob(
+  word: string,
+  jobs: readonly Job[],
+  ifAmbiguous: IfAmbiguous,
+): Promise<JobId> {
+  const id = parseJobId(word);
+  const named = findNamedJobs(jobs, word);
+  if (id && (named.length === 0 || (await exists(id)))) return id;
+  if (named.length > 0) return chooseJob(word, named, ifAmbiguous);
+
+  const [, node, name = ''] = NODE_AND_NAME_PATTERN.exec(word) ?? [];
+  if (node !== undefined && node === (await queryLocalNodeName())) {
+    const own = findNamedJobs(jobs, name).filter(({ source }) => !source);
+    if (own.length > 0) return chooseJob(name, own, ifAmbiguous, node);
+  } else if (node !== undefined && (await isNode(node))) {
+    return { node, job: name };
+  }
+  const message = `no job of yours is named ${word}; expected a job ID such as 41, 41_4, f17 or newton:41, or a name that dshctl jobs lists`;
+  throw exitError(message, dshctlStatuses.usage);
+}
+
+/** Returns whether there is a job with this ID. For one of another node, that node suffices. */
+async function exists({ user, node, job }: JobId): Promise<boolean> {
+  if (node !== undefined) return isNode(node);
+  if (user === undefined) return (await callJobService({ op: 'list', ids: [job] })).length > 0;
+  const published = (await tryQueryDaemon((daemon) => daemon.jobs())) ?? [];
+  return published.some((each) => each.user === user && each.id === job);
+}
+
+async function isNode(name: string): Promise<boolean> {
+  const nodes = (await tryQueryDaemon((daemon) => daemon.nodes())) ?? [];
+  return nodes.some((node) => node.name === name);
+}
+
+/**
+ * Chooses among the jobs of one name, which are sorted newest first.
+ *
+ * @param localNode Set if the user has put the local node's name before the name.
+ */
+function chooseJob(
+  name: string,
+  jobs: readonly Job[],
+  ifAmbiguous: IfAmbiguous,
+  localNode?: string,
+): JobId {
+  const newest = toJobId(jobs[0]!, localNode);
+  if (jobs.length === 1) return newest;
+  const prefix = getIdPrefix({ node: localNode });
+  if (ifAmbiguous === 'refuse') throw new Error(describeAmbiguity(name, jobs, prefix));
+  printDiagnostic(
+    `${jobs.length} jobs are named ${name}; showing the newest, ${formatJobId(newest)}`,
+  );
+  return newest;
+}
+
+function toJobId({ id, source }: Job, localNode?: string): JobId {
+  return { node: source?.node ?? localNode, job: String(id) };
+}
