@@ -4,11 +4,14 @@
  */
 import { formatGpuName, type Gpu } from '../gpus.ts';
 import type { JobReport } from '../wire/control-report.ts';
-import { downStates, type NodeStatus } from '../wire/node-status.ts';
+import { downStates, type NodeState, type NodeStatus } from '../wire/node-status.ts';
 
 /** One GPU of the cluster, as the GPU tables show it. */
-export interface GpuRow extends Gpu {
+export interface GpuRow extends Omit<Gpu, 'utilization'> {
+  /** Unknown while the node is down. */
+  readonly utilization?: number | undefined;
   readonly node: string;
+  readonly nodeState: NodeState;
   /** Such as `h2/gpu3`. */
   readonly name: string;
   /** The listed jobs that hold the GPU. Those that were submitted from other nodes are unknown. */
@@ -21,15 +24,32 @@ export type GpuNode = Pick<NodeStatus, 'name' | 'state' | 'gpus'>;
 /** Returns the GPUs of the nodes, in order, each with those of `jobs` that hold it. */
 export function listGpuRows(nodes: readonly GpuNode[], jobs: readonly JobReport[]): GpuRow[] {
   const gpuJobs = jobs.filter(isHoldingGpus);
-  return nodes.flatMap(({ name: node, gpus = [] }) => {
+  return nodes.flatMap(({ name: node, state: nodeState, gpus = [] }) => {
     const nodeJobs = gpuJobs.filter((job) => job.node === node);
     return gpus.map((gpu) => ({
       ...gpu,
       node,
+      nodeState,
+      ...(downStates.has(nodeState) && { utilization: undefined }),
       name: formatGpuName(node, gpu.index),
       jobs: nodeJobs.filter(({ gpuIndexes }) => gpuIndexes!.includes(gpu.index)),
     }));
   });
+}
+
+/** Returns a GPU's state for display. That of its node replaces it if it would mislead. */
+export function describeGpuState({ state, nodeState }: GpuRow): Gpu['state'] | NodeState {
+  const takesNoJobs = nodeState === 'submit-only' || nodeState === 'cannot-mount';
+  return downStates.has(nodeState) || (takesNoJobs && state === 'free') ? nodeState : state;
+}
+
+/** Counts the free GPUs of the usable nodes, and the GPUs of all nodes. */
+export function tallyGpus(nodes: readonly NodeStatus[]): { free: number; total: number } {
+  const usable = nodes.filter(({ cost }) => cost !== null).flatMap(({ gpus = [] }) => gpus);
+  return {
+    free: usable.filter(({ state }) => state === 'free').length,
+    total: nodes.reduce((sum, { gpus = [] }) => sum + gpus.length, 0),
+  };
 }
 
 /** Returns the GPUs that a job holds. There are none if its node is down, whose readings are stale. */

@@ -1,6 +1,6 @@
 /** Formats the GPU table of `dshctl status`, `dshctl top` and `dshctl jobs JOB`. */
-import { type Gpu, shareableBytes } from '../../core/gpus.ts';
-import type { GpuRow } from '../../core/jobs/job-gpus.ts';
+import { shareableBytes } from '../../core/gpus.ts';
+import { describeGpuState, type GpuRow } from '../../core/jobs/job-gpus.ts';
 import { formatPercent, formatSize } from '../../core/text/quantity.ts';
 import { type Color, formatTable, type TextColumn } from '../../core/text/text-table.ts';
 import type { Screen } from '../screen.ts';
@@ -16,27 +16,37 @@ export function formatJobGpus(rows: readonly GpuRow[], screen: Screen): string[]
   return formatTable(columns, rows, screen);
 }
 
-const gpuColors: { readonly [S in Gpu['state']]: Color } = {
+/** All other states are problems, and are red. */
+const gpuColors: Partial<Record<ReturnType<typeof describeGpuState>, Color>> = {
   free: 'green',
   allocated: 'cyan',
   shared: 'cyan',
   used: 'yellow',
-  unusable: 'red',
-  unresponsive: 'red',
+  'submit-only': 'dim',
 };
 
 const gpuColumns: readonly TextColumn<GpuRow>[] = [
   { title: 'gpu', text: ({ name }) => name },
   {
     title: 'state',
-    text: ({ state }) => state,
-    color: ({ state }) => gpuColors[state],
+    text: describeGpuState,
+    color: (gpu) => gpuColors[describeGpuState(gpu)] ?? 'red',
   },
-  { title: 'memory', isNumber: true, text: ({ totalBytes }) => formatGpuMemory(totalBytes) },
-  { title: 'used', isNumber: true, text: ({ usedBytes }) => formatSize(usedBytes) },
+  {
+    title: 'memory',
+    dropPriority: 1,
+    isNumber: true,
+    text: ({ totalBytes }) => formatGpuMemory(totalBytes),
+  },
+  {
+    title: 'used',
+    dropPriority: 1,
+    isNumber: true,
+    text: ({ usedBytes }) => formatSize(usedBytes),
+  },
   {
     title: 'available',
-    dropPriority: 1,
+    dropPriority: 2,
     isNumber: true,
     text: (gpu) => (gpu.totalBytes === 0 ? '-' : formatSize(shareableBytes(gpu))),
   },

@@ -1,4 +1,5 @@
 /** Formats the node table of `dshctl status` and `dshctl top`. */
+import { tallyGpus } from '../../core/jobs/job-gpus.ts';
 import { describeForeignJobs } from '../../core/load/foreign-jobs.ts';
 import { type Color, formatTable, type TextColumn } from '../../core/text/text-table.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
@@ -12,7 +13,7 @@ import {
 import { compareNames, loadPerCpu } from './node-order.ts';
 import type { Screen } from '../screen.ts';
 
-/** Columns to insert between the `resv` and `age` columns. `top` uses them for the load history. */
+/** Columns to insert between the `resv` and `age` columns. `top` adds GPUs and the load history. */
 type ExtraColumns = readonly TextColumn<NodeStatus>[];
 
 /** Formats the node table, one string per line. On a terminal, the table includes a load bar. */
@@ -30,8 +31,8 @@ export function formatNodes(
 }
 
 /**
- * Returns one line with the number of nodes that are eligible for jobs, and the total load, CPUs,
- * free memory and jobs of those nodes.
+ * Returns one line with the free GPUs if the cluster has any GPUs, the number of nodes that are
+ * eligible for jobs, and the total load, CPUs, free memory and jobs of those nodes.
  */
 export function summarizeNodes(nodes: readonly NodeStatus[]): string {
   const eligible = nodes.filter(({ cost }) => cost !== null);
@@ -41,7 +42,10 @@ export function summarizeNodes(nodes: readonly NodeStatus[]): string {
   const free = formatSize(sum(({ freeBytes }) => freeBytes));
   const cpus = formatCpus(sum((node) => node.cpus));
   const jobs = sum((node) => node.jobs);
-  return `${eligible.length} of ${nodes.length} nodes usable, load ${load} on ${cpus} cpus, ${free} free, ${formatCount(jobs, 'job')}`;
+  const gpus = tallyGpus(nodes);
+  const gpuSummary =
+    gpus.total > 0 ? `${gpus.free} of ${formatCount(gpus.total, 'GPU')} free, ` : '';
+  return `${gpuSummary}${eligible.length} of ${nodes.length} nodes usable, load ${load} on ${cpus} cpus, ${free} free, ${formatCount(jobs, 'job')}`;
 }
 
 /** Returns one line for each node and user with foreign jobs, optionally for only one user. */
