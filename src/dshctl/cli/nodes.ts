@@ -47,9 +47,9 @@ export function defineTop(program: Command): void {
     .command('top')
     .summary('monitor nodes and running jobs')
     .description(
-      'Monitor the nodes, and the jobs submitted from the local node. The history column shows the ' +
-        'recent load per CPU. Use the arrow keys and Enter to select a node, s to sort, / ' +
-        'to filter, ? to list all keys, and q to quit.',
+      'Monitor the nodes, their GPUs, and the jobs submitted from the local node. The history column ' +
+        'shows the recent load per CPU. Use the arrow keys and Enter to select a node, g to see ' +
+        'more GPUs, s to sort, / to filter, ? to list all keys, and q to quit.',
     )
     .addOption(
       new Option('-i, --interval <DURATION>', 'time between updates')

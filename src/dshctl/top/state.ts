@@ -3,7 +3,7 @@
  */
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
-import { isFinished } from '../../core/jobs/job-state.ts';
+import { isFinished, jobKey } from '../../core/jobs/job-state.ts';
 import { compareBy, loadPerCpu, type SortField, sortFields } from '../nodes/node-order.ts';
 
 /** Everything that `dshctl top` displays, and its current modes. */
@@ -22,7 +22,7 @@ export interface TopState {
   /** Whether only the selected node and its jobs are shown. */
   readonly isZoomed: boolean;
   readonly showsOwnJobsOnly: boolean;
-  /** Whether GPUs are shown instead of jobs. */
+  /** Whether the GPUs also get the rows of the jobs. */
   readonly showsGpus: boolean;
   readonly isPaused: boolean;
   readonly showsHelp: boolean;
@@ -164,7 +164,7 @@ function matchesNode({ name, state }: NodeStatus, filter: string): boolean {
 }
 
 function matchesJob(job: JobReport, filter: string): boolean {
-  const texts = [job.id, job.user, job.state, job.name ?? '', job.command];
+  const texts = [jobKey(job), job.state, job.name ?? '', job.command];
   return texts.some((text) => text.includes(filter));
 }
 

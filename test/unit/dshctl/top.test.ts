@@ -4,7 +4,9 @@ import { renderToString } from 'ink';
 import { createElement } from 'react';
 import { describe, expect, test } from 'vitest';
 import stringWidth from 'string-width';
+import type { Gpu } from '../../../src/core/gpus.ts';
 import { detectScreen } from '../../../src/dshctl/screen.ts';
+import { divideRows } from '../../../src/dshctl/top/layout.ts';
 import {
   createTopState,
   handleKey,
@@ -40,6 +42,46 @@ function cluster(count: number, jobCount = 0): TopState {
   return applyPollResult(createTopState('name'), nodes, jobs);
 }
 
+function makeGpu(index: number, user: string): Gpu {
+  const memory = { totalBytes: 2 ** 37, usedBytes: 0, reservedBytes: 0, externalBytes: 0 };
+  const [state, utilization] = user ? (['allocated', 0.97] as const) : (['free', 0] as const);
+  return {
+    index,
+    kind: 'nvidia',
+    model: 'H200',
+    state,
+    user,
+    utilization,
+    heldSeconds: 0,
+    ...memory,
+  };
+}
+
+/** Returns a cluster in which ann's and bob's jobs take turns to hold the last GPU of each node. */
+function gpuCluster(count: number, gpusPerNode: number, jobCount = count): TopState {
+  const userOf = (index: number): string => (index % 2 ? 'bob' : 'ann');
+  const last = gpusPerNode - 1;
+  const nodes = cluster(count).nodes.map((node, at) => ({
+    ...node,
+    gpus: Array.from({ length: gpusPerNode }, (_, index) =>
+      makeGpu(index, index === last ? userOf(at) : ''),
+    ),
+  }));
+  const jobs = nodes.slice(0, jobCount).map(({ name }, at) =>
+    makeJob({
+      job: at + 1,
+      id: String(1 + Math.floor(at / 2)),
+      node: name,
+      user: userOf(at),
+      command: 'python train.py --lr 3e-4',
+      gpus: 1,
+      gpuIndexes: [last],
+      gpuUtilization: 0.97,
+    }),
+  );
+  return applyPollResult(createTopState('name'), nodes, jobs);
+}
+
 const selectedOf = (state: TopState): string | undefined =>
   draw(state)
     .find((line) => line.startsWith('> '))
@@ -53,7 +95,13 @@ describe('a screen', () => {
   ])(
     'of %i columns and %i rows never overflows, whatever the number of nodes and jobs',
     (columns, rows) => {
-      for (const state of [cluster(4), cluster(4, 3), cluster(1000), cluster(1000, 500)]) {
+      for (const state of [
+        cluster(4),
+        cluster(4, 3),
+        cluster(1000),
+        cluster(1000, 500),
+        gpuCluster(8, 8),
+      ]) {
         for (const variant of [state, press(state, 'downArrow', 'return'), press(state, '?')]) {
           const lines = draw(variant, frameOf(columns, rows));
           expect(lines.length).toBeLessThanOrEqual(rows);
@@ -68,28 +116,6 @@ describe('a screen', () => {
     for (const name of ['h1*', 'h2', 'h3', 'h4']) expect(text).toMatch(`\n  ${name} `);
     expect(text).toContain('\n3 running, 0 pending from this node\n');
     expect(text).toMatch(/\n +f1 +ann +running +- +h1 +1 +- +3s +- {2}gcc -c a\.c(\n|$)/);
-  });
-
-  test('shows GPUs instead of jobs', () => {
-    const gpu = {
-      kind: 'nvidia',
-      model: 'H200',
-      totalBytes: 2 ** 37,
-      usedBytes: 0,
-      reservedBytes: 0,
-      externalBytes: 0,
-      heldSeconds: 0,
-    } as const;
-    const gpus = [
-      { index: 0, state: 'allocated', user: 'ann', ...gpu },
-      { index: 1, state: 'free', user: '', ...gpu },
-    ] as const;
-    const state = applyPollResult(createTopState('name'), [makeNode({ name: 'h1', gpus })], []);
-    const text = draw(press(state, 'g')).join('\n');
-    expect(text).toMatch(
-      /\n2 GPUs\n +gpu .*\n +h1\/gpu0 +allocated +128GiB .* ann +- +H200\n +h1\/gpu1 +free /,
-    );
-    expect(draw(press(state, 'g', 'g')).join('\n')).toContain('0 running, 0 pending');
   });
 
   test('shows the visible range of many nodes, and reserves rows for jobs', () => {
@@ -108,6 +134,88 @@ describe('a screen', () => {
     }
     expect(draw(state)[3]).toContain('  ▂▄██');
   });
+});
+
+describe('GPUs', () => {
+  const listGpus = (state: TopState) =>
+    draw(state)
+      .join('\n')
+      .match(/h\d\/gpu\d/g);
+
+  test("appear between the nodes and the jobs, with other users' IDs qualified", () => {
+    const text = draw(gpuCluster(2, 2)).join('\n');
+    expect(text).toMatch(
+      /^top 12:00:00 {2}2 of 4 GPUs free, 2 of 2 nodes usable, load 7.0 on 8 cpus\n/,
+    );
+    expect(text).toMatch(/\n {2}h2 .* 1 of 2.*\n *\n4 GPUs\n/);
+    expect(text).toMatch(/\n {2}h1\/gpu1 +allocated .* 97% +ann +1 +H200\n/);
+    expect(text).toMatch(/\n {2}h2\/gpu1 +allocated .* 97% +bob +bob\/1 +H200\n *\n2 running/);
+    expect(text).toMatch(/\n {2}bob\/1 +bob +running .* 97% +3s +python train.py --lr 3e-4$/);
+  });
+
+  test('are not mentioned in a cluster that has none', () => {
+    expect(draw(cluster(4, 3)).join('\n')).not.toMatch(/GPU|free gpus|gpu%/);
+  });
+
+  test('that do not fit are counted, and the free ones are omitted first', () => {
+    const state = gpuCluster(8, 8);
+    expect(draw(state)).toContain('64 GPUs, 59 not shown (press g); nodes 1 to 5 of 8');
+    expect(listGpus(state)).toEqual(['h1/gpu7', 'h2/gpu7', 'h3/gpu7', 'h4/gpu7', 'h5/gpu7']);
+    expect(draw(state).filter((line) => line.includes('train.py'))).toHaveLength(5);
+    expect(draw(gpuCluster(8, 8, 0)).at(-1)).toBe('0 running, 0 pending from this node');
+  });
+
+  test("get the rows of the jobs with g, and include the selected node's", () => {
+    const state = press(gpuCluster(8, 8), 'g');
+    expect(draw(state)).toContain('64 GPUs, 54 not shown (select a node)');
+    expect(
+      listGpus(press(state, 'j', 'end'))!.filter((name) => name.startsWith('h8')),
+    ).toHaveLength(8);
+    expect(draw(press(state, 'g'))).toContain('8 running, 0 pending from this node');
+  });
+
+  test('of a node that is down are not free', () => {
+    const { nodes } = gpuCluster(2, 2);
+    const down = { ...nodes[1]!, state: 'down', cost: null } as const;
+    const text = draw(applyPollResult(createTopState('name'), [nodes[0]!, down], [])).join('\n');
+    expect(text).toContain('1 of 4 GPUs free');
+    expect(text).toMatch(/h2\/gpu0 +down .* - +- +- +H200/);
+  });
+});
+
+test.each([
+  // Nodes, GPUs and jobs: wanted, and shown.
+  [
+    [2, 4, 3],
+    [2, 4, 3],
+  ],
+  [
+    [2, 64, 3],
+    [2, 9, 3],
+  ],
+  [
+    [2, 4, 500],
+    [2, 4, 8],
+  ],
+  [
+    [8, 64, 30],
+    [4, 5, 5],
+  ],
+  [
+    [1000, 2, 1],
+    [11, 2, 1],
+  ],
+  [
+    [8, 64, 0],
+    [8, 9, 0],
+  ],
+  [
+    [1000, 0, 50],
+    [12, 0, 5],
+  ],
+] as const)('21 rows are divided between %j as %j', ([nodes, gpus, jobs], shown) => {
+  const rows = divideRows({ nodes, gpus, jobs }, 21);
+  expect([rows.nodes, rows.gpus, rows.jobs]).toEqual(shown);
 });
 
 describe('keys', () => {
