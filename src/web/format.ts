@@ -1,5 +1,6 @@
 /** Formats metrics, nodes and jobs for display. */
 import prettyBytes from 'pretty-bytes';
+import { tallyGpus } from '../core/jobs/job-gpus.ts';
 import { formatPercent, formatSeconds } from '../core/text/quantity.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { downStates, type NodeStatus } from '../core/wire/node-status.ts';
@@ -36,11 +37,19 @@ export function formatCount(count: number, singular: string): string {
 
 export { formatPercent, formatSeconds };
 
+/** Formats the free and total GPUs of the nodes as `3 of 8`. Returns '' if they have none. */
+export function formatFreeGpus(nodes: readonly NodeStatus[]): string {
+  const { free, total } = tallyGpus(nodes);
+  return total > 0 ? `${formatInteger(free)} of ${formatInteger(total)}` : '';
+}
+
 /** Describes a node in short phrases. */
 export function listNodeFacts(node: NodeStatus): string[] {
   const { state, usedCpus = 0, reservedCpus = 0, cpus, freeBytes, jobs } = node;
   if (downStates.has(state)) return [state];
+  const { free, total } = tallyGpus([node]);
   return [
+    ...(total > 0 ? [`${free} of ${formatCount(total, 'GPU')} free`] : []),
     `${formatLoad(usedCpus)} of ${formatCpus(cpus)} CPUs used`,
     `${formatCpus(reservedCpus)} reserved, ${formatCount(jobs, 'job')}`,
     `${formatBytes(freeBytes)} free`,
@@ -54,6 +63,7 @@ export function formatClusterTotals(nodes: readonly NodeStatus[]): Record<string
   const sum = (field: 'usedCpus' | 'reservedCpus' | 'cpus' | 'freeBytes' | 'totalBytes' | 'jobs') =>
     usable.reduce((total, node) => total + (node[field] ?? 0), 0);
   return {
+    'GPUs free': formatFreeGpus(nodes),
     'usable nodes': `${formatInteger(usable.length)} of ${formatInteger(nodes.length)}`,
     'CPUs used': `${formatLoad(sum('usedCpus'))} of ${formatCpus(sum('cpus'))}`,
     'CPUs reserved': formatCpus(sum('reservedCpus')),

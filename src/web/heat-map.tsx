@@ -3,6 +3,7 @@
  * single tab stop, and the arrow keys move within it. The node table shows the same data as text.
  */
 import { useState } from 'preact/hooks';
+import { tallyGpus } from '../core/jobs/job-gpus.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { listNodeFacts } from './format.ts';
 import { heatLevelOf, HEAT_LEVELS, type HeatMetric, moveInGrid } from './layout.ts';
@@ -22,6 +23,7 @@ export function HeatMap({ nodes, metric }: { nodes: readonly NodeStatus[]; metri
         data-node={node.name}
         data-state={node.state}
         data-jobs={node.jobs || undefined}
+        data-gpus={formatGpuFraction(node)}
         {...heatProps(heatLevelOf(node, metric))}
         onFocus={() => setActiveName(node.name)}
         onPointerOver={() => setActiveName(node.name)}
@@ -37,9 +39,15 @@ export function HeatMap({ nodes, metric }: { nodes: readonly NodeStatus[]; metri
     <>
       <ul class="map">{cells}</ul>
       <p class="readout">{active ? `${active.name}: ${listNodeFacts(active).join(', ')}` : HINT}</p>
-      <Legend />
+      <Legend hasGpus={nodes.some(({ gpus }) => gpus)} />
     </>
   );
+}
+
+/** Returns a node's free and total GPUs in a form that fits in a compact cell. */
+function formatGpuFraction(node: NodeStatus): string | undefined {
+  const { free, total } = tallyGpus([node]);
+  return total > 0 ? `${free}/${total}` : undefined;
 }
 
 function heatProps(level: number | undefined) {
@@ -55,7 +63,7 @@ function moveFocus(event: KeyboardEvent, from: number): void {
   list.children[to]!.querySelector('a')!.focus();
 }
 
-function Legend() {
+function Legend({ hasGpus }: { hasGpus: boolean }) {
   const scale = Array.from({ length: HEAT_LEVELS }, (_, level) => <i {...heatProps(level)} />);
   return (
     <p class="legend" aria-hidden="true">
@@ -65,6 +73,7 @@ function Legend() {
           <i data-state={state} /> {state}
         </span>
       ))}
+      {hasGpus && <span class="gpu-key">3/8: free/total GPUs</span>}
     </p>
   );
 }

@@ -1,16 +1,19 @@
-/** The page of one job, which explains its placement. */
-import { elapsedSeconds, jobKey } from '../core/jobs/job-state.ts';
+/** The page of one job, which shows its GPUs and explains its placement. */
+import { listJobGpus } from '../core/jobs/job-gpus.ts';
+import { elapsedSeconds } from '../core/jobs/job-state.ts';
 import { shortlistColumns, summarizeDecision } from '../core/placement/explain.ts';
 import type { JobReport, ShortlistedNode } from '../core/wire/control-report.ts';
 import { useApi } from './api-client.ts';
 import { Badge, Heading, NodeLink, Section, Stats } from './components.tsx';
 import { describeJobStatus, formatJobResources, formatBytes, formatSeconds } from './format.ts';
+import { GpuSection } from './gpu-section.tsx';
 import type { Model } from './model.ts';
+import { formatJobPath } from './route.ts';
 import { type Column, SortableTable } from './sortable-table.tsx';
 
-/** The page of the job whose `jobKey` is `name`. */
-export function JobPage({ jobs, name }: Model & { name: string }) {
-  const job = jobs.find((each) => jobKey(each) === name);
+/** The page of the job whose `formatJobPath` is `name`. */
+export function JobPage({ nodes, jobs, name }: Model & { name: string }) {
+  const job = jobs.find((each) => formatJobPath(each) === name);
   if (!job) return <Heading title="unknown job">Not a recent job; try dshctl jobs ID</Heading>;
   const stats = {
     name: job.name,
@@ -32,6 +35,7 @@ export function JobPage({ jobs, name }: Model & { name: string }) {
       </Heading>
       <pre>{job.command}</pre>
       <Stats values={stats} />
+      <GpuSection gpus={listJobGpus(job, nodes)} isOfJob />
       {job.job > 0 && <Placement {...job} />}
     </>
   );
@@ -39,7 +43,10 @@ export function JobPage({ jobs, name }: Model & { name: string }) {
 
 function Placement({ id, job, state }: JobReport) {
   const response = useApi('explain', `/${job}`, state);
-  if ('error' in response) return <p class="muted">{response.error}</p>;
+  if ('error' in response) {
+    // The daemon names the job without its user, or by the number of its placement.
+    return <p class="muted">{response.error.replace(/^job \S+?(?=:? )/, () => `job ${id}`)}</p>;
+  }
   const { shortlist, node: chosen } = response.decision;
   const [verdict, ...details] = summarizeDecision(response.decision, id);
   const maxCost = Math.max(...shortlist.map(({ cost }) => cost ?? 0), Number.MIN_VALUE);

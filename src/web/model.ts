@@ -1,4 +1,5 @@
 /** The page's data model: the latest state of each node and job. */
+import { isForeground, qualifyForViewer } from '../core/jobs/job-state.ts';
 import { downStates, type NodeStatus, type NodeState } from '../core/wire/node-status.ts';
 import type { JobsResponse, NodesResponse } from '../core/wire/web-api.ts';
 
@@ -17,8 +18,20 @@ export function updateModel(
   return {
     ...update,
     nodes: update.nodes.toSorted((a, b) => compareNaturally(a.name, b.name)),
+    jobs: qualifyIfShared(update.jobs),
     announcement: changes ? `${new Date().toLocaleTimeString()} ${changes}` : before?.announcement,
   };
+}
+
+/** Gives detached jobs IDs such as `ben/41` if several users have any, since the viewer is unknown. */
+function qualifyIfShared(jobs: Model['jobs']): Model['jobs'] {
+  const users = new Set(jobs.filter((job) => !isForeground(job)).map(({ user }) => user));
+  return users.size > 1 ? jobs.map((job) => qualifyForViewer(job, undefined)) : jobs;
+}
+
+/** Returns whether a job's ID includes its user, as `ben/41` does. */
+export function isQualified({ id }: { readonly id: string }): boolean {
+  return id.includes('/');
 }
 
 /** Returns whether jobs can be placed on a node. */

@@ -1,11 +1,12 @@
 /** The page of one node: its metrics, its history, and the jobs placed on it. */
+import { listGpuRows } from '../core/jobs/job-gpus.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { Badge, Heading, Stats } from './components.tsx';
-import { formatBytes, formatCpus, formatLoad, formatSeconds } from './format.ts';
+import { formatBytes, formatCpus, formatFreeGpus, formatLoad, formatSeconds } from './format.ts';
+import { GpuSection } from './gpu-section.tsx';
 import { HistoryCharts } from './history-charts.tsx';
 import type { Model } from './model.ts';
 import { QueueView } from './queue.tsx';
-import { GpuSection } from './tables.tsx';
 
 /** The page of the named node. */
 export function NodePage({ self, nodes, jobs, name }: Model & { name: string }) {
@@ -18,7 +19,7 @@ export function NodePage({ self, nodes, jobs, name }: Model & { name: string }) 
       </Heading>
       <p class="muted">{node.note}</p>
       {node.state !== 'unknown' && <Stats values={listStats(node)} />}
-      <GpuSection nodes={[node]} />
+      <GpuSection gpus={listGpuRows([node], jobs)} />
       <HistoryCharts node={name} />
       <QueueView self={self} jobs={jobs.filter((job) => job.node === name)} />
     </>
@@ -27,6 +28,7 @@ export function NodePage({ self, nodes, jobs, name }: Model & { name: string }) 
 
 function listStats(node: NodeStatus) {
   return {
+    'GPUs free': formatFreeGpus([node]),
     'CPUs used': `${formatLoad(node.usedCpus ?? 0)} of ${formatCpus(node.cpus)}`,
     'CPUs reserved': formatCpus(node.reservedCpus ?? 0),
     load: formatLoad(node.load),

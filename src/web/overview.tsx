@@ -1,13 +1,15 @@
-/** The cluster overview: totals, a heat map or table of nodes, history, jobs and GPUs. */
+/** The cluster overview: totals, a heat map or table of nodes, GPUs, history and jobs. */
 import { useState } from 'preact/hooks';
+import { listGpuRows } from '../core/jobs/job-gpus.ts';
 import { countJobs } from '../core/jobs/job-state.ts';
 import { Heading, Section, Stats } from './components.tsx';
 import { formatInteger, formatClusterTotals } from './format.ts';
+import { GpuSection } from './gpu-section.tsx';
 import { HeatMap } from './heat-map.tsx';
 import { HistoryCharts } from './history-charts.tsx';
 import type { Model } from './model.ts';
 import { QueueView } from './queue.tsx';
-import { GpuSection, NodeTable } from './tables.tsx';
+import { NodeTable } from './tables.tsx';
 
 /** The heat map's cells are big enough for names if the cluster has at most this many nodes. */
 const LABELED_NODES_MAX = 64;
@@ -28,9 +30,9 @@ export function Overview({ self, nodes, jobs }: Model) {
         </div>
         {layout === 'map' ? <HeatMap nodes={nodes} metric={metric} /> : <NodeTable nodes={nodes} />}
       </Section>
+      <GpuSection gpus={listGpuRows(nodes, jobs)} />
       <HistoryCharts />
       <QueueView self={self} jobs={jobs} />
-      <GpuSection nodes={nodes} />
     </div>
   );
 }

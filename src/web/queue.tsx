@@ -4,8 +4,14 @@ import { describeArrays } from '../core/jobs/array-progress.ts';
 import { countJobs, elapsedSeconds, isFinished, jobKey } from '../core/jobs/job-state.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { Badge, NodeLink, Section } from './components.tsx';
-import { describeJobStatus, formatJobResources, formatInteger, formatSeconds } from './format.ts';
-import type { Model } from './model.ts';
+import {
+  describeJobStatus,
+  formatJobResources,
+  formatInteger,
+  formatPercent,
+  formatSeconds,
+} from './format.ts';
+import { isQualified, type Model } from './model.ts';
 import { jobHref } from './route.ts';
 import { type Column, SortableTable } from './sortable-table.tsx';
 import { Timeline } from './timeline.tsx';
@@ -37,13 +43,19 @@ export function QueueView({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
           </button>
         )}
       </div>
-      <p class="arrays">{describeArrays(matching).slice(0, limit).join('\n')}</p>
+      <p class="arrays">
+        {describeArrays(matching.map(omitRepeatedUser)).slice(0, limit).join('\n')}
+      </p>
       {rows.length > 0 && (
-        <SortableTable caption="Jobs" columns={columns} items={rows} keyOf={jobKey} />
+        <SortableTable caption="Jobs" columns={listColumns(jobs)} items={rows} keyOf={jobKey} />
       )}
       <Timeline jobs={matching} />
     </Section>
   );
+}
+
+function omitRepeatedUser(job: JobReport): JobReport {
+  return isQualified(job) ? { ...job, user: '' } : job;
 }
 
 /** Takes the first jobs of each group, so that a long queue does not hide the groups after it. */
@@ -62,6 +74,17 @@ function getGroup(job: JobReport): string {
   return `${job.state} in the ${job.gpus ? 'GPU' : 'CPU'} queue`;
 }
 
+function listColumns(jobs: readonly JobReport[]): Column<JobReport>[] {
+  const hasGpus = jobs.some(({ gpuUtilization }) => gpuUtilization !== undefined);
+  return columns.filter((column) => hasGpus || column !== gpuColumn);
+}
+
+const gpuColumn: Column<JobReport> = {
+  title: 'GPU busy',
+  class: 'number busy',
+  render: ({ gpuUtilization }) => gpuUtilization !== undefined && formatPercent(gpuUtilization),
+};
+
 const columns: readonly Column<JobReport>[] = [
   { title: 'job', render: (job) => <a href={jobHref(job)}>{job.id}</a> },
   { title: 'user', render: ({ user }) => user },
@@ -71,6 +94,7 @@ const columns: readonly Column<JobReport>[] = [
     render: (job) => job.position && `${job.gpus ? 'GPU' : 'CPU'} #${job.position}`,
   },
   { title: 'node', render: ({ node }) => <NodeLink name={node} /> },
+  gpuColumn,
   { title: 'name or command', class: 'command', render: ({ name, command }) => name || command },
   { title: 'reason or outcome', class: 'status', render: describeJobStatus },
   { title: 'resources', class: 'number optional', render: formatJobResources },

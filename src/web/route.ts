@@ -1,6 +1,7 @@
 /** Client-side routing: the URL fragment selects the view. */
 import { jobKey } from '../core/jobs/job-state.ts';
 import { orUndefined } from '../core/result.ts';
+import { isQualified } from './model.ts';
 
 /** Parses a URL fragment such as `#/node/newton`. The overview's `view` is empty. */
 export function parseRoute(hash: string): { readonly view: string; readonly name: string } {
@@ -15,5 +16,10 @@ export function nodeHref(name: string): string {
 
 /** Returns the URL fragment of a job's page. */
 export function jobHref(job: { user: string; id: string }): string {
-  return `#/job/${encodeURI(jobKey(job))}`;
+  return `#/job/${encodeURI(formatJobPath(job))}`;
+}
+
+/** Returns `USER/ID`, which names a job in URLs whether or not the page shows the ID that way. */
+export function formatJobPath(job: { user: string; id: string }): string {
+  return isQualified(job) ? job.id : jobKey(job);
 }

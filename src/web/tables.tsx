@@ -1,24 +1,32 @@
-/** The node and GPU tables. */
-import { formatGpuName, type Gpu } from '../core/gpus.ts';
+/** The node table. */
+import { tallyGpus } from '../core/jobs/job-gpus.ts';
 import { formatRtt } from '../core/text/quantity.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
-import { NodeLink, Section } from './components.tsx';
-import { formatBytes, formatCpus, formatLoad, formatPercent, formatSeconds } from './format.ts';
+import { NodeLink } from './components.tsx';
+import { formatBytes, formatCpus, formatFreeGpus, formatLoad } from './format.ts';
 import { compareNaturally, type Model } from './model.ts';
 import { type Column, SortableTable } from './sortable-table.tsx';
 
 /** The sortable table of nodes. */
 export function NodeTable({ nodes }: Pick<Model, 'nodes'>) {
   const caption = 'Nodes; select a column header to sort';
+  const hasGpus = nodes.some(({ gpus }) => gpus);
   return (
     <SortableTable
       caption={caption}
-      columns={nodeColumns}
+      columns={nodeColumns.filter((column) => hasGpus || column !== gpuColumn)}
       items={nodes}
       keyOf={({ name }) => name}
     />
   );
 }
+
+const gpuColumn: Column<NodeStatus> = {
+  title: 'GPUs free',
+  class: 'number',
+  render: (node) => formatFreeGpus([node]) || '–',
+  compare: (a, b) => tallyGpus([a]).free - tallyGpus([b]).free,
+};
 
 const nodeColumns: readonly Column<NodeStatus>[] = [
   {
@@ -31,6 +39,7 @@ const nodeColumns: readonly Column<NodeStatus>[] = [
     render: (node) => node.state,
     compare: (a, b) => compareNaturally(a.state, b.state),
   },
+  gpuColumn,
   metricColumn('load', ({ load }) => load, formatLoad),
   metricColumn('CPUs', ({ cpus }) => cpus, formatCpus),
   metricColumn('used', ({ usedCpus }) => usedCpus, formatLoad),
@@ -59,43 +68,3 @@ function metricColumn(
     compare: (a, b) => value(a) - value(b),
   };
 }
-
-/** The GPUs and their holders, or nothing if no node has a GPU. */
-export function GpuSection({ nodes }: Pick<Model, 'nodes'>) {
-  const rows = nodes.flatMap(({ name, gpus = [] }) =>
-    gpus.map((gpu) => ({ ...gpu, node: name, label: formatGpuName(name, gpu.index) })),
-  );
-  if (rows.length === 0) return null;
-  return (
-    <Section name="gpus" title="GPUs">
-      <SortableTable
-        caption="GPUs by node"
-        columns={gpuColumns}
-        items={rows}
-        keyOf={(gpu) => gpu.label}
-      />
-    </Section>
-  );
-}
-
-const gpuColumns: readonly Column<Gpu & { node: string; label: string }>[] = [
-  { title: 'GPU', render: ({ node, label }) => <NodeLink name={node}>{label}</NodeLink> },
-  { title: 'model', class: 'optional', render: ({ model }) => model },
-  { title: 'state', render: ({ state }) => state },
-  {
-    title: 'held by',
-    render: ({ user, heldSeconds }) =>
-      user + (heldSeconds ? ` for ${formatSeconds(heldSeconds)}` : ''),
-  },
-  {
-    title: 'memory in use',
-    class: 'number',
-    render: ({ usedBytes, totalBytes }) =>
-      `${formatBytes(usedBytes)} ${totalBytes === 0 ? 'shared' : `of ${formatBytes(totalBytes)}`}`,
-  },
-  {
-    title: 'busy',
-    class: 'number',
-    render: ({ utilization }) => (utilization === undefined ? '–' : formatPercent(utilization)),
-  },
-];

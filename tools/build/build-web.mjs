@@ -12,7 +12,9 @@ import { projectDirectory } from './process.mjs';
 
 const source = join(projectDirectory, 'src/web');
 const target = join(projectDirectory, 'dist/web');
-const styles = ['theme', 'page', 'components'].map((name) => join(source, `style/${name}.css`));
+const styles = ['theme', 'page', 'components', 'gpus'].map((name) =>
+  join(source, `style/${name}.css`),
+);
 const chartStyle = join(projectDirectory, 'node_modules/uplot/dist/uPlot.min.css');
 
 rmSync(target, { recursive: true, force: true });

@@ -110,6 +110,22 @@ describe('the web page of a cluster with four nodes', { tags: ['chromium'] }, ()
     await page.getByRole('heading', { name: 'Placement' }).waitFor();
   });
 
+  test.each([1280, 390])('does not mention GPUs at a width of %i', async (width) => {
+    const page = await open({ width });
+    const job = start('newton');
+    await page.locator('.badge.running').waitFor();
+    expect(await page.locator('h2').allTextContents()).toEqual([
+      'Nodes',
+      'History',
+      'Jobs from kepler',
+    ]);
+    expect(await page.content()).not.toMatch(/gpu/i);
+    await page.getByRole('button', { name: 'table' }).click();
+    await page.getByRole('table', { name: 'Nodes;' }).waitFor();
+    expect(await page.content()).not.toMatch(/gpu/i);
+    await job.stop();
+  });
+
   test('renders command lines as text, not as HTML', async () => {
     const { page, errors } = await openPage(browser, url);
     const job = start('newton', '"<img src=x onerror=alert(1)>"');

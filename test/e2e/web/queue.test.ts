@@ -42,9 +42,9 @@ describe('the queue view', { tags: ['chromium'] }, () => {
     await page.getByText('1 running, 25 pending, 1 succeeded, 1 failed').waitFor();
     const { stdout } = await lab.runFrom('kepler', ['dshctl', 'jobs']);
     expect(await page.locator('.jobs tbody th').allTextContents()).toEqual([
-      ...stdout.match(/^\d\S*/gm)!,
-      '7',
-      '40',
+      ...[...stdout.matchAll(/^(?:\w+\/)?(\d\S*) +(\w+)/gm)].map(([, id, user]) => `${user}/${id}`),
+      'ben/7',
+      'ada/40',
     ]);
     expect(await rowOf(page, 'eval.py').innerText()).toMatch(/pending.*GPU #1.*0 of 4 free/s);
     const looks = await page.evaluate<string[]>(
@@ -78,13 +78,13 @@ describe('the queue view', { tags: ['chromium'] }, () => {
 
   test('shows the live progress of each array, including tasks that have no row', async () => {
     const { page } = await open();
-    await page
-      .getByText('array 41 of ada: 14 succeeded, 1 running, 23 pending, 2 failed')
-      .waitFor();
+    await page.getByText('array ada/41: 14 succeeded, 1 running, 23 pending, 2 failed').waitFor();
     for (const canceled of [1, 2]) {
       daemon.publish('eve', [detachedJob('41_9', { progress: { pending: 1, canceled } })], []);
       await page
-        .getByText(`eve: 0 succeeded, 0 running, 1 pending, 0 failed, ${canceled} canceled`)
+        .getByText(
+          `array eve/41: 0 succeeded, 0 running, 1 pending, 0 failed, ${canceled} canceled`,
+        )
         .waitFor();
     }
     daemon.publish('eve', [], ['41_9']);

@@ -1,32 +1,61 @@
 /**
- * Takes the documentation's screenshots of a four-node cluster during a build. `DSH_SCREENSHOTS=1
+ * Takes the documentation's screenshots of a four-node GPU lab during a build. `DSH_SCREENSHOTS=1
  * npx vitest run screenshots` saves them, after collecting a few minutes of history. Otherwise, the
  * test only checks that they can be taken and are small.
  */
-import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { isVariableOn } from '../../../src/core/text/boolean.ts';
-import { connectDaemon } from '../../../src/clients/daemon/control-client.ts';
 import { renderAnimation } from '../../../tools/bench/recording/svg-animation.ts';
 import type { Lab } from '../../../tools/lab/cluster.ts';
-import { startLabWithoutSsh } from '../../../tools/lab/loopback.ts';
 import { ports } from '../../../tools/lab/network.ts';
 import { writeProcfs } from '../../../tools/lab/procfs.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { openScreen } from '../../../tools/lab/tmux.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import { requestHttp } from '../../fixtures/http-client.ts';
-import { gpuId, idleGpu, writeGpus } from '../../fixtures/scripted-gpus.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 import { openPage, startBrowser, takeScreenshot } from './fixtures/browser.ts';
-import { publishSampleQueue } from './fixtures/queue.ts';
+import { type GpuJob, registerGpuJobs, startGpuLab } from './fixtures/gpu-lab.ts';
+import { detachedJob } from './fixtures/queue.ts';
 
-const BYTES_MAX = 200 * 1024;
+const BYTES_MAX = 240 * 1024;
 const POINTS = isVariableOn(process.env, 'DSH_SCREENSHOTS') ? 8 : 1;
 const TIMEOUT_MS = 240_000;
 const GIBIBYTE = 2 ** 30;
+
+const gpuJobs: readonly GpuJob[] = [
+  {
+    user: 'ada',
+    id: '41',
+    name: 'pretrain',
+    node: 'newton',
+    busy: { 0: 98, 1: 96 },
+    usedMiB: 97_214,
+    seconds: 1560,
+  },
+  {
+    user: 'ben',
+    id: '12',
+    name: 'notebook',
+    node: 'newton',
+    busy: { 2: 0 },
+    usedMiB: 18_300,
+    seconds: 1140,
+  },
+  {
+    user: 'carl',
+    id: '7',
+    name: 'eval',
+    node: 'galileo',
+    busy: { 0: 71 },
+    usedMiB: 41_800,
+    seconds: 240,
+  },
+  { user: 'dora', node: 'curie', busy: { 0: 88 }, usedMiB: 120_500, seconds: 780 },
+];
 
 describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
   const directory = createTemporaryDirectory();
@@ -41,18 +70,7 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
     // A fake compiler that takes as long as a real one but uses no CPU time.
     writeFileSync(join(bin, 'cc'), '#!/bin/sh\nexec sleep $(($$ % 9 + 4))\n');
     chmodSync(join(bin, 'cc'), 0o755);
-    for (const [name, gpus] of Object.entries({ kepler: 0, newton: 4, galileo: 2, curie: 0 })) {
-      // GPU locks are listed under /proc/net.
-      symlinkSync('/proc/net', join(directory, name, 'net'));
-      const rows = Array.from({ length: gpus }, (_, index) => idleGpu(name, index));
-      writeGpus(join(directory, `${name}-bin`), rows);
-    }
-    writeTraining();
-    lab = await startLabWithoutSsh({
-      hosts: ['kepler', 'newton', 'galileo', 'curie'],
-      procfs: (name) => join(directory, name),
-      extraPathDirectory: (name) => join(directory, `${name}-bin`),
-    });
+    lab = await startGpuLab(directory, { kepler: 0, newton: 4, galileo: 2, curie: 2 }, gpuJobs);
     browser = await startBrowser();
   });
 
@@ -65,8 +83,12 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
     const swing = Math.round(2 + 2 * Math.sin(performance.now() / 12_000));
     writeProcfs(join(directory, 'kepler'), { runnable: swing, cpus: 8, totalBytes: 32 * GIBIBYTE });
     writeProcfs(join(directory, 'newton'), { runnable: 1, cpus: 16, totalBytes: 64 * GIBIBYTE });
-    writeProcfs(join(directory, 'galileo'), { runnable: 6 - swing, cpus: 8 });
-    writeProcfs(join(directory, 'curie'), { runnable: 3, cpus: 4, freeBytes: GIBIBYTE / 4 });
+    writeProcfs(join(directory, 'galileo'), {
+      runnable: 6 - swing,
+      cpus: 8,
+      totalBytes: 64 * GIBIBYTE,
+    });
+    writeProcfs(join(directory, 'curie'), { runnable: 3, cpus: 4, totalBytes: 32 * GIBIBYTE });
   }
 
   /** Runs one build worker, which compiles files in sequence. */
@@ -78,31 +100,11 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
     }
   }
 
-  /** Writes a fake training program that makes the first two GPUs of newton look busy. */
-  function writeTraining(): void {
-    const gpuDirectory = join(directory, 'newton-bin');
-    const busy = `${gpuId('newton', 0)}, NVIDIA H200, 143771, 97214, 98`;
-    const alsoBusy = `${gpuId('newton', 1)}, NVIDIA H200, 143771, 96102, 95`;
-    writeGpus(`${gpuDirectory}/busy`, [busy, alsoBusy, idleGpu('newton', 2), idleGpu('newton', 3)]);
-    const lines = [
-      '#!/bin/sh',
-      `cp ${gpuDirectory}/gpus ${gpuDirectory}/idle`,
-      `cp ${gpuDirectory}/busy/gpus ${gpuDirectory}/gpus`,
-    ];
-    lines.push(
-      'until [ -e over ]; do sleep 0.2; done',
-      `cp ${gpuDirectory}/idle ${gpuDirectory}/gpus`,
-    );
-    writeFileSync(join(bin, 'train'), `${lines.join('\n')}\n`, { mode: 0o755 });
-  }
-
   async function drawTop(): Promise<string> {
-    const screen = await openScreen(directory, lab.environment('kepler'), { rows: 17 });
+    const screen = await openScreen(directory, lab.environment('kepler'), { rows: 27 });
     try {
       await screen.enter('dshctl top');
-      await screen.waitFor(/pending from this node/);
-      await screen.press('g');
-      await screen.waitFor(/newton:0 +allocated/);
+      await screen.waitFor(/newton\/gpu0 +allocated.* ada\/41 /);
       return renderAnimation('dshctl top', [{ screens: [await screen.capture()], ms: 1000 }]);
     } finally {
       await screen.close();
@@ -110,18 +112,14 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
   }
 
   test(
-    'capture a build, a placement explanation and the phone layout',
+    'capture a GPU lab, a placement explanation and the phone layout',
     async () => {
       const endpoint = { address: lab.host('kepler').address, port: ports.http };
       const url = `http://${endpoint.address}:${endpoint.port}/`;
-      const next = listFiles();
-      const compilers = Array.from({ length: 2 }, () => compile(next));
-      const environment = { PATH: `${bin}:${lab.directory}/bin:${process.env.PATH}` };
-      const training = lab.runFrom('kepler', ['dsh', '--gpus', '2', '-H', 'newton', 'train'], {
-        environment,
-        directory,
-        timeoutMs: TIMEOUT_MS,
-      });
+      const build = compile(listFiles());
+      const daemon = await registerGpuJobs(lab, 'kepler', gpuJobs);
+      const reason = 'waiting for 4 GPUs: 1 of 4 free on newton';
+      daemon.publish('ben', [detachedJob('13', { name: 'finetune-70b', gpus: 4, reason })], []);
       await waitUntil(
         'the history',
         async () => {
@@ -130,38 +128,26 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
         },
         TIMEOUT_MS,
       );
-      const labEnvironment = lab.environment('kepler');
-      const daemon = (await connectDaemon([labEnvironment['DSH_SOCKET']!], labEnvironment))!;
       const top = await drawTop();
-      // Reserve the resources of the sample's running job, so that the totals agree.
-      const wait = { gpus: 2, gpuMemoryBytes: 0, waitedMs: 0 };
-      const label = { user: 'ada', command: '', detached: '41_1' };
-      await daemon.place(
-        { only: ['newton'], exclude: [], cpus: 4, memoryBytes: 0, wait },
-        { label },
-      );
-      publishSampleQueue(daemon);
-      const { page } = await openPage(browser, url, { height: 1000 });
+      const { page } = await openPage(browser, url, { height: 1142 });
       await page.locator('.chart canvas').first().waitFor();
       await page.locator('section.gpus').getByText('allocated').first().waitFor();
       if (isVariableOn(process.env, 'DSH_SCREENSHOTS')) {
         writeFileSync(`${projectDirectory}/docs/screenshots/top.svg`, top);
       }
       const sizes = [top.length, (await takeScreenshot(page, 'page')).length];
-      // Explain a compile job. The training job took the first node with free GPUs, so it has no
-      // cost comparison.
+      // Explain a compile job, because only those were placed by comparing costs.
       const compilation = page.locator('tr', { has: page.getByText(/^cc/) });
       await compilation.locator('th a').first().click();
       await page.locator('tr.chosen').waitFor();
       await page.setViewportSize({ width: 1280, height: 600 });
       sizes.push((await takeScreenshot(page, 'page-explained')).length);
-      const phone = await openPage(browser, url, { width: 390, height: 1900, colorScheme: 'dark' });
+      const phone = await openPage(browser, url, { width: 390, height: 2300, colorScheme: 'dark' });
       await phone.page.locator('.chart canvas').first().waitFor();
       sizes.push((await takeScreenshot(phone.page, 'page-phone')).length);
       daemon.close();
       isOver = true;
-      writeFileSync(join(directory, 'over'), '');
-      await Promise.all([...compilers, training]);
+      await build;
       expect(Math.max(...sizes)).toBeLessThan(BYTES_MAX);
     },
     TIMEOUT_MS,

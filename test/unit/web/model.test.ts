@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { formatClusterTotals } from '../../../src/web/format.ts';
 import { describeNodeStateChanges, updateModel } from '../../../src/web/model.ts';
-import { fakeNodeStatus } from '../../fixtures/fake-reports.ts';
+import { fakeJobReport, fakeNodeStatus } from '../../fixtures/fake-reports.ts';
 
 describe('the model', () => {
   const nodes = ['n10', 'n9', 'n1'].map((name) => fakeNodeStatus(name));
@@ -10,6 +10,20 @@ describe('the model', () => {
   it('sorts nodes by name', () => {
     const model = updateModel(undefined, { self: 'n1', nodes, jobs: [] });
     expect(model.nodes.map(({ name }) => name)).toEqual(['n1', 'n9', 'n10']);
+  });
+
+  it.each([
+    ['one user has', 'ada', ['1', '2', 'f3']],
+    ['two users have', 'ben', ['ada/1', 'ben/2', 'f3']],
+  ])('shows job IDs that are unambiguous if %s detached jobs', (_title, user, ids) => {
+    const jobs = [
+      fakeJobReport(1, { id: '1' }),
+      fakeJobReport(2, { id: '2', user }),
+      fakeJobReport(3, { user: 'eve' }),
+    ];
+    expect(updateModel(undefined, { self: 'n1', nodes, jobs }).jobs.map(({ id }) => id)).toEqual(
+      ids,
+    );
   });
 
   it('sums only usable nodes', () => {
