@@ -209,6 +209,7 @@ export const guides = {
   },
   monitoring: {
     'e2e/dshctl/top': ['shows nodes and jobs'],
+    'e2e/web/gpus': ['leads with the GPUs'],
     'e2e/web/page': ['shows a job starting', 'renders command lines as text'],
   },
   nodejs: {
@@ -331,6 +332,7 @@ const risks = {
       'a forged socket does not make dshctl down',
       'a forged job does not make dshctl kill',
       'shows commands only to its user',
+      'neither its command nor its name',
       'a directory that was never readable refuses',
       'the first command after an upgrade',
     ],

@@ -1,6 +1,7 @@
 /** Tests what ben can do to anna's and root's processes, and what he can see of her commands. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { BareHosts } from '../../../fixtures/bare-hosts.ts';
+import { idleNvidiaSmi } from '../../../fixtures/scripted-gpus.ts';
 
 /** Starts a process that outlives its script, and prints its PID once it has created `ready`. */
 const startVictim = (code = '') => `rm -f ready
@@ -125,6 +126,37 @@ export default function testOtherUsers(hosts: BareHosts): void {
       explain_all() { ${explainAll}; }; wait_for eval 'explain_all | grep -q secret'`);
     const { stdout } = await asBen(explainAll);
     expect([stdout.includes('404'), stdout.includes('secret')]).toEqual([true, false]);
+  });
+
+  test("a GPU's job shows another user neither its command nor its name", async () => {
+    const program = '/usr/local/bin/nvidia-smi';
+    onTestFinished(async () => void (await hosts.sudo('h1', `rm ${program}`)));
+    await hosts.sudo(
+      'h1',
+      `cat >${program} <<'END'\n#!/bin/sh\n${idleNvidiaSmi()}END\nchmod 755 ${program}`,
+    );
+    const url = /web page: (\S+?)\/?$/m.exec(await hosts.check('dshctl up'))![1]!;
+    const fetchJobs = fetchPage(`${url}/api/v1/jobs`);
+    await hosts.check(`wait_for eval 'dshctl status | grep -q gpu0'
+      for _ in 1 2; do dsh --detach --gpus 1 --name secret-name sh -c 'sleep 900' secret-argument; done
+      wait_for eval '${fetchJobs} | grep secret-name | grep -q gpuUtilization'
+      wait_for eval 'dshctl status | grep -q "allocated.*anna"'`);
+    const { jobs } = JSON.parse((await asBen(fetchJobs)).stdout);
+    expect(jobs).toMatchObject([{ gpuIndexes: [0], gpuUtilization: 0 }, { state: 'pending' }]);
+    const explanations = jobs.map(({ job }: { job: number }) => `/api/v1/explain/${job}`);
+    const paths = ['/api/v1/jobs', '/api/v1/nodes', '/metrics', ...explanations];
+    const { stdout } = await asBen(`for path in ${paths.join(' ')}; do
+      exec 3<>/dev/tcp/127.0.0.1/${new URL(url).port}
+      printf 'GET %s HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n' $path >&3; cat <&3; done`);
+    expect(stdout.match(/HTTP\/1.1 \d+/g)!.map((line) => line.slice(-3))).toEqual([
+      '200',
+      '200',
+      '200',
+      '200',
+      '404',
+    ]);
+    expect(stdout).toContain('"state":"allocated"');
+    expect(stdout).not.toMatch(/secret|sleep/);
   });
 
   test("a single-user cluster's page shows commands only to its user, also through ssh -L", async () => {
