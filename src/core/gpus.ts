@@ -189,8 +189,7 @@ export function hasNoExternalUse({ externalBytes }: Gpu): boolean {
 }
 
 /** Returns the largest GPU share that a job could reserve now. */
-export function shareableBytes(gpu: Omit<Gpu, 'utilization'>): number {
-  const { state, totalBytes, reservedBytes, externalBytes } = gpu;
+export function shareableBytes({ state, totalBytes, reservedBytes, externalBytes }: Gpu): number {
   const isShareable = state === 'free' || state === 'shared' || state === 'used';
   return isShareable ? Math.max(0, totalBytes - reservedBytes - externalBytes) : 0;
 }

@@ -1,6 +1,5 @@
 /** Lists the node names and the job IDs and names that the completion scripts request. */
 import { connectDaemon } from '../clients/daemon/control-client.ts';
-import { qualifyForViewer } from '../core/jobs/job-state.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { readUser } from '../os/user.ts';
 import { withoutTaskSuffix } from './jobs/job-id.ts';
@@ -26,12 +25,10 @@ export async function listCandidates(kind: 'nodes' | 'jobs'): Promise<string[]> 
 }
 
 /** Returns the ways to refer to a job: its ID, that of its array, and its name if it is the user's. */
-function listJobWords(job: JobReport): string[] {
-  const viewer = readUser().name;
-  const { id, name, user } = qualifyForViewer(job, viewer);
+function listJobWords({ id, name, user }: JobReport): string[] {
   return [
     withoutTaskSuffix(id),
     ...(id.endsWith(']') ? [] : [id]),
-    ...(name && user === viewer ? [name] : []),
+    ...(name && user === readUser().name ? [name] : []),
   ];
 }

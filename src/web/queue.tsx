@@ -11,7 +11,7 @@ import {
   formatPercent,
   formatSeconds,
 } from './format.ts';
-import { isQualified, type Model } from './model.ts';
+import type { Model } from './model.ts';
 import { jobHref } from './route.ts';
 import { type Column, SortableTable } from './sortable-table.tsx';
 import { Timeline } from './timeline.tsx';
@@ -43,19 +43,13 @@ export function QueueView({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
           </button>
         )}
       </div>
-      <p class="arrays">
-        {describeArrays(matching.map(omitRepeatedUser)).slice(0, limit).join('\n')}
-      </p>
+      <p class="arrays">{describeArrays(matching).slice(0, limit).join('\n')}</p>
       {rows.length > 0 && (
         <SortableTable caption="Jobs" columns={listColumns(jobs)} items={rows} keyOf={jobKey} />
       )}
       <Timeline jobs={matching} />
     </Section>
   );
-}
-
-function omitRepeatedUser(job: JobReport): JobReport {
-  return isQualified(job) ? { ...job, user: '' } : job;
 }
 
 /** Takes the first jobs of each group, so that a long queue does not hide the groups after it. */

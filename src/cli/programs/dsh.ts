@@ -96,6 +96,8 @@ Under systemd, the limit applies to the command and its children combined. Witho
       '--gpus <N>',
       `queue for N whole GPUs on one node
 
+Without a request, a command sees only the GPUs that no job has reserved and no other user is using.
+
 N is from 1 to 16. The command sees only these GPUs, through \`CUDA_VISIBLE_DEVICES\` or \`ROCR_VISIBLE_DEVICES\`. For containers, dsh sets \`NVIDIA_VISIBLE_DEVICES\` or \`AMD_VISIBLE_DEVICES\`. The GPUs stay reserved until the command's last process has exited. GPU support has been tested only against a simulated nvidia-smi.`,
     )
     .option(

@@ -45,10 +45,8 @@ function toCondition(text: string, context: AfterContext): Result<string> {
   const ids: string[] = [];
   for (const [at, word] of words.entries()) {
     if (word === node && at < words.length - 1) continue;
-    const id = resolveWord(word, words[at - 1] === node, context) ?? {
-      ok: false,
-      reason: `you have no job ${list} on ${node}; expected a job ID such as 17, a name, or a condition such as afterany:17`,
-    };
+    const id = resolveWord(word, words[at - 1] === node, context);
+    if (!id) return { ok: false, reason: explainUnknown(list, node) };
     if (!id.ok) return id;
     ids.push(id.value);
   }
@@ -76,4 +74,10 @@ function resolveWord(
   const id = formatId(job);
   const reason = `job ${id} was not submitted to ${node}, so the new job cannot wait for it; run dshctl wait ${id} and omit --after`;
   return { ok: false, reason };
+}
+
+function explainUnknown(list: string, node: string): string {
+  const expected = 'expected a job ID such as 17, a name, or a condition such as afterany:17';
+  const hint = list.includes(':') ? '; only a job with --detach=NODE can wait for NODE:17' : '';
+  return `you have no job ${list} on ${node}; ${expected}${hint}`;
 }

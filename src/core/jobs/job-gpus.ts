@@ -6,10 +6,8 @@ import { formatGpuName, type Gpu } from '../gpus.ts';
 import type { JobReport } from '../wire/control-report.ts';
 import { downStates, type NodeState, type NodeStatus } from '../wire/node-status.ts';
 
-/** One GPU of the cluster, as the GPU tables show it. */
-export interface GpuRow extends Omit<Gpu, 'utilization'> {
-  /** Unknown while the node is down. */
-  readonly utilization?: number | undefined;
+/** One GPU of the cluster, as the GPU tables show it. It has no `utilization` while its node is down. */
+export interface GpuRow extends Gpu {
   readonly node: string;
   readonly nodeState: NodeState;
   /** Such as `h2/gpu3`. */
@@ -19,18 +17,18 @@ export interface GpuRow extends Omit<Gpu, 'utilization'> {
 }
 
 /** What these functions need to know about a node. */
-export type GpuNode = Pick<NodeStatus, 'name' | 'state' | 'gpus'>;
+type GpuNode = Pick<NodeStatus, 'name' | 'state' | 'gpus'>;
 
 /** Returns the GPUs of the nodes, in order, each with those of `jobs` that hold it. */
 export function listGpuRows(nodes: readonly GpuNode[], jobs: readonly JobReport[]): GpuRow[] {
   const gpuJobs = jobs.filter(isHoldingGpus);
   return nodes.flatMap(({ name: node, state: nodeState, gpus = [] }) => {
     const nodeJobs = gpuJobs.filter((job) => job.node === node);
-    return gpus.map((gpu) => ({
+    return gpus.map(({ utilization, ...gpu }) => ({
       ...gpu,
       node,
       nodeState,
-      ...(downStates.has(nodeState) && { utilization: undefined }),
+      ...(utilization !== undefined && !downStates.has(nodeState) && { utilization }),
       name: formatGpuName(node, gpu.index),
       jobs: nodeJobs.filter(({ gpuIndexes }) => gpuIndexes!.includes(gpu.index)),
     }));
@@ -52,10 +50,10 @@ export function tallyGpus(nodes: readonly NodeStatus[]): { free: number; total: 
   };
 }
 
-/** Returns the GPUs that a job holds. There are none if its node is down, whose readings are stale. */
+/** Returns the GPUs that a job holds. */
 export function listJobGpus(job: JobReport, nodes: readonly GpuNode[]): GpuRow[] {
   const node = isHoldingGpus(job) && nodes.find(({ name }) => name === job.node);
-  if (!node || downStates.has(node.state)) return [];
+  if (!node) return [];
   return listGpuRows([node], [job]).filter(({ jobs }) => jobs.length > 0);
 }
 

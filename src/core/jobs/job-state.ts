@@ -52,7 +52,8 @@ export function prefixJobIds<Job extends Pick<JobReport, 'id' | 'reason'>>(
  * Matches the start of each ID in the reasons that name jobs: `job 17 is`, `waiting for job 17` and
  * a dependency such as `afterok:1:2_3`.
  */
-const REASON_ID_PATTERN = /(?<=^(?:waiting for )?job |\bafter[a-z]*(?::[\d_*]+)*:)(?=f?\d)/g;
+const REASON_ID_PATTERN =
+  /(?<=^(?:waiting for )?job |\bafter[a-z]*(?::(?:[^\s:,]+\/)?[\d_*]+)*:)(?=(?:[^\s:,]+\/)?f?\d)/g;
 
 /** Puts a prefix before the IDs in the reason why a job is pending or has failed. */
 export function prefixIdsInReason(reason: string, prefix: string): string {

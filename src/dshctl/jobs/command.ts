@@ -1,6 +1,6 @@
 /** Implements `dshctl jobs`, which lists running or finished jobs. */
 import { describeArrays } from '../../core/jobs/array-progress.ts';
-import { isFinished, qualifyForViewer } from '../../core/jobs/job-state.ts';
+import { isFinished } from '../../core/jobs/job-state.ts';
 import { formatTable } from '../../core/text/text-table.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import type { DaemonLink } from '../../clients/daemon/control-client.ts';
@@ -13,7 +13,6 @@ import {
 import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { formatForeignJobs } from '../nodes/node-table.ts';
 import { printDiagnostic, printJson, printLines } from '../../cli/output.ts';
-import { readUser } from '../../os/user.ts';
 import { detectScreen } from '../screen.ts';
 import { listClusterJobs, listJobs, withOptionalDaemon } from './list.ts';
 import { finishedColumns, fromColumn, listUnfinishedColumns } from './columns.ts';
@@ -106,11 +105,9 @@ function compareFinishTimes(a: JobReport, b: JobReport): number {
 /** Summaries go to stderr, so that stdout remains a table. */
 function printJobs(jobs: readonly JobReport[], { failed, finished = failed, all }: JobsOptions) {
   const screen = detectScreen();
-  const viewer = readUser().name;
-  const rows = jobs.map((job) => qualifyForViewer(job, viewer));
   const columns = finished ? finishedColumns : listUnfinishedColumns(jobs);
-  printLines(formatTable(all ? [fromColumn, ...columns] : columns, rows, screen));
-  for (const line of describeArrays(rows)) printDiagnostic(line);
+  printLines(formatTable(all ? [fromColumn, ...columns] : columns, jobs, screen));
+  for (const line of describeArrays(jobs)) printDiagnostic(line);
   if (jobs.length === 0 && screen.isTerminal) {
     printDiagnostic(finished ? 'no matching jobs' : 'no running or pending jobs; try --finished');
   }

@@ -11,15 +11,18 @@ export interface JobId {
   readonly job: string;
 }
 
-/** Captures the user, the node and the rest. */
-const PARTS_PATTERN = /^(?:([^\s/]+)\/)?(?:([\p{L}\p{N}_.:-]+):)?(.*)$/u;
+/**
+ * Captures a user, the node, a user again, and the rest. `ben/newton:41` is a job that ben has handed
+ * over, and `newton:ben/41` is the same job in the list of newton.
+ */
+const PARTS_PATTERN = /^(?:([^\s/:]+)\/)?(?:([\p{L}\p{N}_.:-]+):)?(?:([^\s/:]+)\/)?(.*)$/u;
 /** Matches the `_4` of `my_node:41_4`, but no part of the name of a node or a user. */
 const TASK_SUFFIX_PATTERN = /_[^_:/]*$/;
 const FOREGROUND_ID_PATTERN = /^f\d{1,15}$/;
 
 /** Parses a job ID, or returns undefined. A node name may contain colons, as IPv6 addresses do. */
 export function parseJobId(text: string): JobId | undefined {
-  const [, user, node, job = ''] = PARTS_PATTERN.exec(text) ?? [];
+  const [, outerUser, node, user = outerUser, job = ''] = PARTS_PATTERN.exec(text) ?? [];
   const isValid = FOREGROUND_ID_PATTERN.test(job) || JOB_ID_PATTERN.test(job);
   return isValid ? { user, node, job } : undefined;
 }
@@ -34,7 +37,7 @@ export function formatJobId(id: JobId): string {
  * job gets the same prefix, so that it is valid where the user has typed the command.
  */
 export function getIdPrefix({ user, node }: Omit<JobId, 'job'>): string {
-  return `${user === undefined ? '' : `${user}/`}${node === undefined ? '' : `${node}:`}`;
+  return `${node === undefined ? '' : `${node}:`}${user === undefined ? '' : `${user}/`}`;
 }
 
 /** Returns the ID of a task's array, or an ID that has no task as it is. */

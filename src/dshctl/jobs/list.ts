@@ -10,7 +10,13 @@ import * as v from 'valibot';
 import { type Job, type JobTask, listTasks } from '../../core/detached/job.ts';
 import { orderJobs } from '../../core/jobs/job-order.ts';
 import { isHoldingGpus, withGpuUtilization } from '../../core/jobs/job-gpus.ts';
-import { isFinished, isForeground, jobKey, prefixJobIds } from '../../core/jobs/job-state.ts';
+import {
+  isFinished,
+  isForeground,
+  jobKey,
+  prefixJobIds,
+  qualifyForViewer,
+} from '../../core/jobs/job-state.ts';
 import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { type JobReport, jobReportSchema } from '../../core/wire/control-report.ts';
 import type { JobServiceRequest } from '../../core/wire/job-service.ts';
@@ -31,15 +37,13 @@ import { type JobId, parseJobId, withoutTaskSuffix } from './job-id.ts';
 /** How long a listing waits for the nodes to which jobs were handed over. */
 export const POLL_WAIT_MS = 5000;
 
-/** Captures the `newton` of `newton:41`. */
-const NODE_PREFIX_PATTERN = /^(.*):/;
-
 /** Which of the user's finished detached jobs to list. By default, none. */
 export type HistoryFilter = Pick<JobServiceRequest<'list'>, 'sinceMs' | 'limit' | 'pollWaitMs'>;
 
 /**
- * Returns the jobs that were submitted from the local node. The daemon's copy of the user's detached
- * jobs is delayed and abridged, so those come from the job service.
+ * Returns the jobs that were submitted from the local node, with the IDs that the user must type.
+ * The daemon's copy of the user's detached jobs is delayed and abridged, so those come from the job
+ * service.
  */
 export async function listJobs(
   daemon: DaemonLink | undefined,
@@ -54,7 +58,8 @@ export async function listJobs(
   const reports = own.flatMap(toRows).map((row) => toJobReport(row, nowMs));
   const withGpus = reports.map((report) => withGpuIndexes(report, published));
   const nodes = daemon && withGpus.some(isHoldingGpus) ? await daemon.nodes() : [];
-  return orderJobs([...others, ...withGpus.map((report) => withGpuUtilization(report, nodes))]);
+  const jobs = [...others, ...withGpus.map((report) => withGpuUtilization(report, nodes))];
+  return orderJobs(jobs).map((job) => qualifyForViewer(job, name));
 }
 
 /** Adds the GPUs of a running detached job, which only the daemon that has placed it knows. */
@@ -162,7 +167,7 @@ export async function listClusterJobs(
 
   const jobs = nodes.toSorted(compareNames).flatMap(({ name, self }) =>
     (responses.get(name) ?? []).flatMap((job) => {
-      const owningNode = NODE_PREFIX_PATTERN.exec(job.id)?.[1];
+      const owningNode = parseJobId(job.id)?.node;
       // A job that was handed over is listed by its own node, if that has responded.
       if (owningNode !== undefined && responses.has(owningNode)) return [];
       return { ...(self || owningNode ? job : prefixJobIds(job, `${name}:`)), from: name };

@@ -13,6 +13,13 @@ export interface LogPosition {
   segment: number;
 }
 
+/** One file of a log, with its size when it was listed. */
+interface LogFile {
+  readonly path: string;
+  readonly segment: number;
+  readonly size: number;
+}
+
 /** The state of a backward search for the start of a line. */
 interface LineSearch {
   /** How many more line ends to pass. */
@@ -27,13 +34,9 @@ const CARRIAGE_RETURN = 0x0d;
 const LINE_BYTES_MAX = 65_536;
 const chunk = Buffer.alloc(65_536);
 
-/** Returns the position `lineCount` lines before the end of a log, or without a count, its start. */
-export function findLogStart(task: Task, lineCount: number | undefined): LogPosition {
-  const position: LogPosition = { offsets: new Map(), segment: 0 };
-  if (lineCount === undefined) return position;
-
-  const files = listLogFiles(task);
-  for (const { path, size } of files) position.offsets.set(path, size);
+/** Returns the position that is `lineCount` lines before the end of a log. */
+export function findLastLines(files: readonly LogFile[], lineCount: number): LogPosition {
+  const position = { offsets: new Map(files.map(({ path, size }) => [path, size])), segment: 0 };
   const search: LineSearch = { remaining: lineCount, lineBytes: undefined };
   for (const { path, size, segment } of files.toReversed()) {
     const start = lineCount === 0 ? size : findLineStart(path, size, search);
@@ -45,7 +48,7 @@ export function findLogStart(task: Task, lineCount: number | undefined): LogPosi
 }
 
 /** Lists a log's files in order. The output file of a batch job counts as part of the last segment. */
-function listLogFiles({ number, outputPath = '' }: Task) {
+export function listLogFiles({ number, outputPath = '' }: Task): LogFile[] {
   const segments = listLogSegments(number);
   const files = [
     ...segments.map((segment) => ({ path: `${getLogDirectory(number)}/${segment}`, segment })),
@@ -82,11 +85,6 @@ function passByte(search: LineSearch, byte: number): void {
   // The log's last byte belongs to its last line, even if it is a newline.
   if (isLineEnd && lineBytes !== undefined) search.remaining -= 1;
   search.lineBytes = byte === NEWLINE ? 0 : (lineBytes ?? 0) + 1;
-}
-
-/** Returns whether a path is a regular file. The output of a batch job may go to a device. */
-export function isFile(path: string): boolean {
-  return statSync(path, { throwIfNoEntry: false })?.isFile() ?? false;
 }
 
 const TAIL_LINES = 10;

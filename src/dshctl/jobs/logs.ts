@@ -1,5 +1,5 @@
 /** Implements `dshctl logs`, which prints the output of detached jobs. */
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatTaskId, isTaskFinished, type JobTask } from '../../core/detached/job.ts';
 import { prefixJobIds } from '../../core/jobs/job-state.ts';
@@ -9,7 +9,7 @@ import { writeAll } from '../../os/streams/print.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic } from '../../cli/output.ts';
 import { getIdPrefix, type JobId } from './job-id.ts';
-import { findLogStart, isFile, type LogPosition } from './log-tail.ts';
+import { findLastLines, listLogFiles, type LogPosition } from './log-tail.ts';
 import { findOwnTasks } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
 import { explainResults, toWaitResult } from './wait.ts';
@@ -54,7 +54,10 @@ async function printJobLogs(jobId: JobId, { follow = false, label, lines }: Logs
   // All positions are taken now, because following one task must not skip the output of the next.
   const positions = tasks.map((each): Position => {
     const id = `${prefix}${formatTaskId(each)}`;
-    const start = findLogStart(each.task, lines);
+    const start =
+      lines === undefined
+        ? { offsets: new Map(), segment: 0 }
+        : findLastLines(listLogFiles(each.task), lines);
     return { ...start, id, label: label || tasks.length > 1 ? `${id}: ` : '' };
   });
 
@@ -105,6 +108,10 @@ function printNewOutput({ task: { number, outputPath } }: JobTask, position: Pos
     position.segment = segment;
   }
   if (outputPath && isFile(outputPath)) printRestOfFile(outputPath, position);
+}
+
+function isFile(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false })?.isFile() ?? false;
 }
 
 function printRestOfFile(path: string, position: Position): void {

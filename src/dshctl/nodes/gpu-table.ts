@@ -10,9 +10,11 @@ export function formatGpus(rows: readonly GpuRow[], screen: Screen): string[] {
   return formatTable(gpuColumns, rows, screen);
 }
 
-/** Like `formatGpus`, for the GPUs of one job. It omits what matters only to other jobs. */
+/** Like `formatGpus`, for the GPUs of one job. It omits what matters only to other jobs, and never drops the memory. */
 export function formatJobGpus(rows: readonly GpuRow[], screen: Screen): string[] {
-  const columns = gpuColumns.filter(({ title }) => title !== 'available' && title !== 'user');
+  const columns = gpuColumns
+    .filter(({ title }) => title !== 'available' && title !== 'user')
+    .map((column) => ({ ...column, dropPriority: column.title === 'state' ? 1 : 0 }));
   return formatTable(columns, rows, screen);
 }
 
