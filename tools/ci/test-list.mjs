@@ -197,6 +197,15 @@ export const guides = {
       'each job runs exactly once',
     ],
     [COMPLETE_WORK]: ['a failure counts once for the shell'],
+    'e2e/jobs/gpu-lab': [
+      "a colleague's GPU is hidden",
+      'from the moment of its reservation',
+      'gets a notice',
+      'logs shows the latest job',
+      'an ambiguous name',
+      'every ID that is printed',
+      'how busy its GPU is',
+    ],
     'e2e/dsh/gpus': ['assigns each GPU to one job at a time', 'shares one GPU between jobs'],
   },
   localhost: {

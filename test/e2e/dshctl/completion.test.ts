@@ -11,6 +11,9 @@ import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts'
 const labTest = baseTest.extend('lab', { scope: 'file' }, async ({}, { onCleanup }) => {
   const lab = await startLabWithoutSsh({ hosts: ['node-one', 'node-two'] });
   onCleanup(() => lab.close());
+  for (const name of ['pretrain', 'final run']) {
+    await lab.runFrom('node-one', ['dsh', '--detach', '-H', 'node-one', '--name', name, 'true']);
+  }
   return lab;
 });
 
@@ -64,6 +67,9 @@ describe('shell completion', { tags: ['tmux', 'bash-completion', 'zsh', 'fish'] 
       ['dsh dshctl dra', 'dsh dshctl drain'],
       ['dshctl completion z', 'dshctl completion zsh'],
       ['dshctl jobs --node node-t', 'dshctl jobs --node node-two'],
+      ['dshctl logs pre', 'dshctl logs pretrain'],
+      ['dshctl kill fin', String.raw`dshctl kill final\\ run`],
+      ['dsh --detach --after 1,pre', 'dsh --detach --after 1,pretrain,?'],
       ['dsh --no-std', 'dsh --no-stdin'],
       ['dsh --fallback=l', 'dsh --fallback=local'],
       ['dsh --coherence a', 'dsh --coherence auto'],

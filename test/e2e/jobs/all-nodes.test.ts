@@ -54,10 +54,10 @@ describe('jobs across the cluster', { tags: ['openssh-server', 'openssh-client']
     const { stdout } = await sh('dshctl jobs --all --json');
     expect((JSON.parse(stdout) as { jobs: unknown[] }).jobs).toMatchObject([
       { from: 'h1', id: local.job, node: 'h3', command: 'sleep 600' },
-      { from: 'h2', id: remote.job, node: 'h3', command: 'sleep 600' },
+      { from: 'h2', id: `h2:${remote.job}`, node: 'h3', command: 'sleep 600' },
     ]);
     expect((await sh('dshctl jobs -a --node h3')).stdout).toMatch(
-      new RegExp(`^from +job +user.*\\nh1 +${local.job} .*\\nh2 +${remote.job} .*sleep 600\\n$`),
+      new RegExp(`^from +job +user.*\\nh1 +${local.job} .*\\nh2 +h2:${remote.job} .*sleep 600\\n$`),
     );
     expect((await sh('dshctl jobs -a --node h2')).stdout).toBe('');
     // A malformed job ID is rejected before any job is killed.
@@ -79,7 +79,7 @@ describe('jobs across the cluster', { tags: ['openssh-server', 'openssh-client']
   test.each([
     ['DSH_RSH=false dshctl jobs --all', 1, /^dshctl: h2: exited with status 1$/m],
     ['dshctl jobs --node h9', 2, /^dshctl: unknown node h9;/m],
-    ['dshctl kill h2:f999999', 1, /^dshctl: job f999999: .*no such job/],
+    ['dshctl kill h2:f999999', 1, /^dshctl: job h2:f999999: .*no such job/],
     ['dshctl kill h9:1', 125, /^dsh: h9: ssh: Could not resolve/],
     ['dshctl kill zürich::1:17', 125, /^dsh: zürich::1: /],
     ['dshctl kill h2:', 2, /expected a job ID such as/],

@@ -58,7 +58,7 @@ describe('a job that was handed over', {
     expect(await list('--finished')).toEqual(['h2:1_1 succeeded', 'h2:1_2 failed']);
     expect(await list('--failed')).toEqual(['h2:1_2 failed']);
     expect(countLogins()).toBe(logins);
-    expect(await list('--all')).toEqual(['1_3 running', '1_[4-5%1] pending']);
+    expect(await list('--all')).toEqual(unfinished);
   });
 
   test('is in dshctl top after the laptop reboots', async () => {

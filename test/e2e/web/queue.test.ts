@@ -42,7 +42,7 @@ describe('the queue view', { tags: ['chromium'] }, () => {
     await page.getByText('1 running, 25 pending, 1 succeeded, 1 failed').waitFor();
     const { stdout } = await lab.runFrom('kepler', ['dshctl', 'jobs']);
     expect(await page.locator('.jobs tbody th').allTextContents()).toEqual([
-      ...[...stdout.matchAll(/^(?:\w+\/)?(\d\S*) +(\w+)/gm)].map(([, id, user]) => `${user}/${id}`),
+      ...stdout.match(/^\w+\/\S+/gm)!,
       'ben/7',
       'ada/40',
     ]);
@@ -53,6 +53,17 @@ describe('the queue view', { tags: ['chromium'] }, () => {
     expect(new Set(looks).size).toBe(4);
     await rowOf(page, 'plot.py').getByRole('link').click();
     await page.locator('pre', { hasText: 'plot.py' }).waitFor();
+  });
+
+  test("shows IDs that dshctl accepts, and that cannot be mistaken for the viewer's own", async () => {
+    const dshctl = (...args: string[]) => lab.runFrom('kepler', ['dshctl', ...args]);
+    expect((await dshctl('jobs', 'ada/42')).stdout).toContain('job ada/42: waiting for job ada/41');
+    expect((await dshctl('jobs', 'ben/42')).stdout).toContain('command: python eval.py');
+    expect((await dshctl('jobs', 'ada/41')).stdout).toMatch(/ ada\/41_1 .*\n.* ada\/41_\[2-24\] /);
+    expect(await dshctl('kill', 'ben/42')).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('job ben/42 belongs to ben'),
+    });
   });
 
   test.each<PageOptions>([{ width: 1280 }, { width: 390, colorScheme: 'dark' }])(

@@ -73,8 +73,28 @@ describe('GPU classification', () => {
     const classify = (processes: typeof desktop, ...locks: GpuLock[]): object =>
       classifyGpu(reading, { ...unused, processes, locks });
     expect(classify(desktop)).toMatchObject({ state: 'free', user: '' });
-    expect(classify(training)).toMatchObject({ state: 'used', user: 'user of 10291' });
+    expect(classify(training)).toMatchObject({
+      state: 'used',
+      user: 'user of 10291,user of 10309',
+    });
     expect(classify(training, lockOf(1, 0))).toMatchObject({ state: 'allocated', user: 'ann' });
+  });
+
+  test.each([
+    ['two processes of one user', 9000, { 1: 4000, 2: 4500 }, 'ann'],
+    ['two users', 9000, { 1: 4000, 3: 4500 }, 'ann,ben'],
+    ["a user and another's desktop", 9000, { 1: 8000, 3: 90 }, 'ann'],
+    ['a user and a process that cannot be inspected', 9000, { 1: 4000, 9: 4500 }, 'ann,?'],
+    ['a user and memory without a process', 9000, { 1: 4000 }, 'ann,?'],
+    ['only memory without a process', 9000, {}, ''],
+  ])('names the users of a GPU with %s', (_, used, byProcess, user) => {
+    const rows = Object.entries(byProcess).map((row) => `${id}, ${row.join(', ')}\n`);
+    const gpu = classifyGpu(parseGpuRow(`0, ${id}, NVIDIA L4, 24000, ${used}, 0`)!, {
+      ...unused,
+      processes: parseGpuProcesses(rows.join('')),
+      getProcessOwner: (pid) => ['ann', 'ann', 'ben'][pid - 1] ?? '',
+    });
+    expect(gpu).toMatchObject({ state: 'used', user });
   });
 
   test.each([

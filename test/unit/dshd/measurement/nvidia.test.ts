@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type NvidiaMonitor, startNvidiaMonitor } from '../../../../src/dshd/measurement/nvidia.ts';
 import { eventually } from '../../../fixtures/eventually.ts';
-import { idleGpu, writeGpus } from '../../../fixtures/scripted-gpus.ts';
+import { gpuId, idleGpu, writeGpus } from '../../../fixtures/scripted-gpus.ts';
 
 let directory: string;
 let nvidia: NvidiaMonitor | undefined;
@@ -36,6 +36,21 @@ test('known GPUs stay listed as unresponsive when their readings stop', async ()
     [0, true],
     [1, true],
   ]);
+});
+
+test('a change in memory use lists the processes without waiting for the next interval', async () => {
+  // Only the periodic poll has such a long timer.
+  const { setTimeout: original } = globalThis;
+  vi.spyOn(globalThis, 'setTimeout').mockImplementation((callback, delayMs) =>
+    original(callback, delayMs === 5000 ? 3_600_000 : delayMs),
+  );
+  const id = gpuId('h1', 0);
+  writeGpus(directory, [idleGpu('h1', 0)], [`${id}, 1, 10`]);
+  const monitor = watch();
+  nvidia = monitor;
+  await eventually(() => expect(monitor.processes()).toMatchObject([{ pid: 1 }]));
+  writeGpus(directory, [`${id}, NVIDIA H200, 143771, 9000, 50`], [`${id}, 2, 9000`]);
+  await eventually(() => expect(monitor.processes()).toMatchObject([{ pid: 2 }]));
 });
 
 test('installed GPUs are unresponsive until their driver responds', () => {
