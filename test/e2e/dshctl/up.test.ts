@@ -47,10 +47,16 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
     expect(other, other.stdout).toMatchObject({ status: 0, stderr: '' });
     const dshOn = `cd ${fresh.shared}; dsh -vH`;
     expect(await fresh.run('h1', `${dshOn} h2 sh -c "hostname; id -un"`, { user: 'anna' })).toEqual(
-      expect.objectContaining({ stdout: 'h2\nanna\n', stderr: 'dsh: h2\n' }),
+      expect.objectContaining({
+        stdout: 'h2\nanna\n',
+        stderr: expect.stringMatching(/^dsh: h2\ndsh: h2: waited for .*\n$/),
+      }),
     );
     expect(await fresh.run('h2', `${dshOn} h1 sh -c "hostname; id -un"`, { user: 'ben' })).toEqual(
-      expect.objectContaining({ stdout: 'h1\nben\n', stderr: 'dsh: h1\n' }),
+      expect.objectContaining({
+        stdout: 'h1\nben\n',
+        stderr: expect.stringMatching(/^dsh: h1\ndsh: h1: waited for .*\n$/),
+      }),
     );
     const again = await fresh.run('h1', 'dshctl up', { user: 'anna' });
     expect(again.stdout).toMatch(

@@ -82,7 +82,10 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
       expect(await run(`${bin}/${program}`, '--version')).toBe(`${program} ${version}\n`);
     }
     const dispatched = await runFromInstalled(bin, ['dsh', '-vH', 'h2', 'sh', '-c', 'exit 7']);
-    expect(dispatched).toMatchObject({ status: 7, stderr: 'dsh: h2\n' });
+    expect(dispatched).toMatchObject({
+      status: 7,
+      stderr: expect.stringMatching(/^dsh: h2\ndsh: h2: waited for .*\n$/),
+    });
   }
 
   test('from make install works, and make uninstall removes only its files', async () => {

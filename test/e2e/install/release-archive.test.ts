@@ -182,7 +182,11 @@ describe('the release archive', {
         return !result.stderr.includes('dsh-files');
       });
       for (const pid of pids) process.kill(pid);
-      expect(result).toMatchObject({ status: 7, stdout: 'through', stderr: 'dsh: h2\n' });
+      expect(result).toMatchObject({
+        status: 7,
+        stdout: 'through',
+        stderr: expect.stringMatching(/^dsh: h2\ndsh: h2: waited for .*\n$/),
+      });
     });
   });
 });
