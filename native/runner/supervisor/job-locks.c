@@ -18,9 +18,21 @@
 #include "node-locks.h"
 #include "resource-locks.h"
 
+/* The supervisor's own descriptors for the GPU locks: a lock file and an advertisement for each. */
+static int gpu_descriptors[2 * GPUS_MAX];
+static size_t gpu_descriptor_count;
+
 static bool pass_to_command(int descriptor)
 {
 	return descriptor >= 0 && fcntl(descriptor, F_SETFD, 0) == 0;
+}
+
+/* Returns `descriptor`, after recording it for release_gpu_locks. */
+static int track_gpu_descriptor(int descriptor)
+{
+	if (descriptor >= 0 && gpu_descriptor_count < 2 * GPUS_MAX)
+		gpu_descriptors[gpu_descriptor_count++] = descriptor;
+	return descriptor;
 }
 
 /*
@@ -37,11 +49,11 @@ static bool lock_gpu(const char *gpu)
 	    total_mib > LOCK_RANGE_BYTES)
 		return false;
 	snprintf(name, sizeof name, GPU_LOCK_PREFIX "%s/%u", id, share_mib);
-	int file = open_lock_file();
+	int file = track_gpu_descriptor(open_lock_file());
 	off_t wanted = share_mib > 0 ? share_mib : LOCK_RANGE_BYTES;
 	return pass_to_command(file) &&
 	       lock_units(file, id, wanted, share_mib > 0 ? total_mib : wanted) == wanted &&
-	       pass_to_command(advertise_lock(name));
+	       pass_to_command(track_gpu_descriptor(advertise_lock(name)));
 }
 
 /* Keeps `dshctl clean` from deleting a storage. Fails if that has come first, and has moved the file away. */
@@ -72,4 +84,10 @@ bool acquire_locks(const struct command *command, struct failure *failure)
 		return false;
 	}
 	return true;
+}
+
+void release_gpu_locks(void)
+{
+	while (gpu_descriptor_count > 0)
+		close(gpu_descriptors[--gpu_descriptor_count]);
 }

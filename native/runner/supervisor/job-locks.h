@@ -10,5 +10,7 @@
  * GPU locks that it has already acquired.
  */
 bool acquire_locks(const struct command *command, struct failure *failure);
+/* Closes the supervisor's descriptors for the GPU locks. Call it only once the job has no process left. */
+void release_gpu_locks(void);
 
 #endif

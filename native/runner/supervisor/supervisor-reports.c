@@ -14,6 +14,7 @@
 #include "command-registry.h"
 #include "descriptors.h"
 #include "environment.h"
+#include "job-locks.h"
 #include "resource-locks.h"
 
 /* A longer time limit than this (35 years) is treated as none. */
@@ -217,8 +218,10 @@ static void report_input_offset(struct supervisor *self)
 void report_exit(struct supervisor *self, enum supervisor_message_type type)
 {
 	self->sample_at_ms = NEVER;
-	/* The daemon checks the lock as soon as it hears of the exit. */
+	/* The daemon checks the locks as soon as it hears of the exit. */
 	release_resource_lock();
+	if (self->tree.is_childless)
+		release_gpu_locks();
 	report_input_offset(self);
 	/* Skip the file changes of an abandoned command, because no client is waiting for them. */
 	bool should_report_changes = self->coherence != NULL && !self->is_abandoned;
