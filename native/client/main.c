@@ -113,8 +113,7 @@ static void run(const struct options *options, struct progress *progress)
 		options->should_measure_locally ? RELAY_RUN_LOCAL : run_via_agent(&relay, &request, outcome);
 	if (result == RELAY_RUN_LOCAL) {
 		report_start(progress, relay.node, 0);
-		/* dsh must not replace itself with the command while it has a notice to print. */
-		if (needs_local_runner(options, &stdio) || relay.notice_deadline_ms != 0)
+		if (needs_local_runner(options, &stdio))
 			run_in_local_runner(&relay, &request, &stdio);
 		else
 			run_local(&relay, outcome);

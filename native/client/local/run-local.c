@@ -12,6 +12,7 @@
 
 #include "clock.h"
 #include "constants.generated.h"
+#include "delayed-notice.h"
 #include "diagnostic.h"
 #include "installation.h"
 #include "memory.h"
@@ -20,6 +21,7 @@
 #include "process-tree.h"
 #include "program.h"
 #include "recipe/programs.h"
+#include "remote/frame-handlers.h"
 #include "resource-locks.h"
 #include "streams/stdio-setup.h"
 #include "usage.h"
@@ -183,8 +185,11 @@ static void run_supervised(struct relay *relay, struct outcome *outcome)
 	if (!spawn_command(&self, outcome))
 		return;
 	out_of_memory_status = EXIT_LOST;
-	while (!tree->has_exited && !tree->is_terminating)
-		wait_for_signal(&self, INT_MAX);
+	while (!tree->has_exited && !tree->is_terminating) {
+		print_due_notice(relay);
+		wait_for_signal(&self, relay->notice_deadline_ms != 0 ? ms_until(relay->notice_deadline_ms)
+		                                                      : INT_MAX);
+	}
 	if (tree->is_terminating || has_exited_on_request(tree))
 		terminate_tree(&self);
 	bool is_signaled = WIFSIGNALED(tree->status);
@@ -227,6 +232,7 @@ void run_local(struct relay *relay, struct outcome *outcome)
 		run_supervised(relay, outcome);
 		return;
 	}
+	delegate_notice(relay);
 	pass_agent_socket_to_command(relay->link.input);
 	exec_command(relay, outcome);
 }

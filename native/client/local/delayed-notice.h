@@ -1,0 +1,13 @@
+/* Prints the agent's delayed notice about a local command that is about to replace dsh. */
+#ifndef DSH_DELAYED_NOTICE_H
+#define DSH_DELAYED_NOTICE_H
+
+#include "remote/relay.h"
+
+/*
+ * If a notice is scheduled, starts a process that prints it when it is due, unless this process has exited by then.
+ * That process is no child of this one, because the command would not expect one.
+ */
+void delegate_notice(struct relay *relay);
+
+#endif
