@@ -18,9 +18,11 @@
  * These times are for a fast link. `deadlines.ts` extends them for distant nodes, and skips the waits
  * that are not worth a long round trip.
  *
- * If there is only one candidate, it is chosen without waiting for a reply, unless it has GPUs: their
- * current state comes with the reply. A queued job is ranked by the same costs, but among the nodes
- * that offer its resources (`../queue/offers.ts`).
+ * If there is only one candidate, it is chosen without waiting for a reply. A queued job is ranked by
+ * the same costs, but among the nodes that offer its resources (`../queue/offers.ts`).
+ *
+ * If the chosen node has GPUs, the client gets its response only after that node's reply, however the
+ * choice was made. The reply comes with their current state, which decides what the job may see.
  *
  * @see docs/internals/decisions/0001-probe-and-reserve.md
  */
@@ -43,6 +45,7 @@ import {
   getDelayMs,
   getDueMs,
   getSentMs,
+  GPU_LIST_TIMEOUT_MS,
   HEDGE_DELAY_MS,
   listAwaited,
   PROBE_TIMEOUT_MS,
@@ -76,8 +79,7 @@ export function beginSelection(context: Context, request: PlacementRequest): voi
 
   const isFree = hasFreeCpu(cheapest, request.constraints);
   const selection = createSelection(context, request, evaluations, [...shortlist], cheapest);
-  const needsGpuList = cheapest !== self && hasGpus(state, cheapest.nodeIndex);
-  if ((candidates.length === 1 && !needsGpuList) || (cheapest === self && isFree)) {
+  if (candidates.length === 1 || (cheapest === self && isFree)) {
     reserveOn(context, selection, cheapest.nodeIndex);
     completeSelection(context, selection);
     return;
@@ -147,6 +149,11 @@ export function receiveReply(context: Context, nodeIndex: number, nonce: number)
   selection.outstanding.delete(nodeIndex);
   selection.latenciesMs.set(nodeIndex, nowMs - getSentMs(selection, nodeIndex));
 
+  if (selection.isAwaitingGpus) {
+    if (nodeIndex === selection.reservation!.nodeIndex) completeSelection(context, selection);
+    return;
+  }
+
   const evaluate = createEvaluator(context, selection);
   const isFree = hasFreeCpu(evaluate(nodeIndex), selection.request.constraints);
   if (isFree && selection.reservation?.nodeIndex === nodeIndex) {
@@ -165,7 +172,9 @@ export function handleSelectionTimeouts(context: Context): void {
   const { state, nowMs } = context;
   for (const selection of state.selections.values()) {
     if (selection.deadlineMs > nowMs) continue;
-    if (selection.unprobed.length > 0) {
+    if (selection.isAwaitingGpus) {
+      completeSelection(context, selection);
+    } else if (selection.unprobed.length > 0) {
       hedge(context, selection);
     } else if (shouldExtendDeadline(context, selection)) {
       setDeadline(context, selection, EXTENDED_TIMEOUT_MS);
@@ -321,7 +330,21 @@ function releaseReservation(context: Context, { reservation, nonce }: NodeSelect
   }
 }
 
+/** Responds to the client, unless the state of the chosen node's GPUs is yet to arrive. */
 function completeSelection(context: Context, selection: NodeSelection): void {
+  const { state, nowMs } = context;
+  const { nodeIndex } = selection.reservation!;
+  const lacksGpus = selection.outstanding.has(nodeIndex) && hasGpus(state, nodeIndex);
+  if (!lacksGpus || selection.isAwaitingGpus) {
+    respond(context, selection);
+    return;
+  }
+  selection.isAwaitingGpus = true;
+  selection.deadlineMs = nowMs + GPU_LIST_TIMEOUT_MS;
+  state.selections.set(selection.nonce, selection);
+}
+
+function respond(context: Context, selection: NodeSelection): void {
   const { state, effects } = context;
   const { request, nonce, reservation, evaluations } = selection;
   const { client, id } = request;

@@ -3,7 +3,6 @@
  * a fast link, and each node gets the delay of its own link in addition.
  */
 import type { Context } from '../state/daemon-state.ts';
-import { hasGpus } from '../load/free-resources.ts';
 import { linkDelayMs } from '../state/round-trips.ts';
 import type { JobConstraints } from '../wire/constraints.ts';
 import { createEvaluator } from './evaluate.ts';
@@ -22,6 +21,11 @@ export const PROBE_TIMEOUT_MS = 20;
  * this long.
  */
 export const EXTENDED_TIMEOUT_MS = 100;
+/**
+ * How long a chosen node has to send the state of its GPUs. If the reply is lost, gossip has brought
+ * that state by then, because this is longer than a tick.
+ */
+export const GPU_LIST_TIMEOUT_MS = 2000;
 
 /** Sets the selection's timeout, and its deadline to when the last awaited reply is due. */
 export function setDeadline(context: Context, selection: NodeSelection, timeoutMs: number): void {
@@ -72,7 +76,7 @@ export function getDelayMs({ state, nowMs }: Context, nodeIndex: number): number
  * Returns whether a node may be chosen without its reply to the reservation, to save a round trip
  * that the user would notice. The reply would show that the node is alive, so it must have replied to
  * another placement a moment ago. The reply would also show whether another dispatcher was faster, so the node
- * must have a CPU to spare for that one. And it must have no GPUs, whose state comes with the reply.
+ * must have a CPU to spare for that one.
  */
 export function canSkipReply(
   { state, nowMs }: Context,
@@ -80,7 +84,6 @@ export function canSkipReply(
   { nodeIndex, node, lastResort }: Evaluation,
 ): boolean {
   if (node.rttMs < PROBE_TIMEOUT_MS || lastResort !== undefined) return false;
-  if (hasGpus(state, nodeIndex)) return false;
   const peer = state.roundTrips.peers.get(state.roster.nodes[nodeIndex]!.id);
   // After a reply, the shortest command takes one more round trip.
   const isAlive = peer !== undefined && nowMs - peer.repliedMs <= node.rttMs + EXTENDED_TIMEOUT_MS;

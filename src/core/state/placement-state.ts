@@ -66,6 +66,8 @@ export interface NodeSelection {
   reservation: SelectionReservation | undefined;
   /** The reservation has already moved to another node once, so the next choice is final. */
   hasMoved: boolean;
+  /** The node is chosen, and only the state of its GPUs is still awaited. */
+  isAwaitingGpus?: true;
   /** Why the node was chosen, if the replies do not show that. */
   reason?: string;
 }

@@ -23,6 +23,16 @@ test.each([
   expect(listStates(cluster.request('g1', 'place', constraints))).toEqual(['allocated', 'free']);
 });
 
+test('so does a job whose link has just become much slower', () => {
+  const { cluster, measure } = createGpuCluster([0, 2]);
+  cluster.linkRttsMs.set('g1', 800);
+  measure(new Set(['GPU-g2-0']));
+  expect(listStates(cluster.request('g1', 'place', { only: ['g2'] }))).toEqual([
+    'allocated',
+    'free',
+  ]);
+});
+
 test('so does a queued job', () => {
   const { cluster, measure, request, placed } = createGpuCluster([0, 2]);
   cluster.request('g1', 'place', { only: ['g1'], cpus: 100 });
