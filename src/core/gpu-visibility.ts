@@ -8,6 +8,8 @@ import { type Gpu, type GrantedGpu, gpuEnvironment, restrictToGpus } from './gpu
 export interface GpuVisibility {
   /** The `NAME=value` entries that replace the caller's. */
   readonly variables: readonly string[];
+  /** The names of the caller's variables that the command must not get. */
+  readonly omittedNames?: readonly string[];
   /** Present if the command sees no GPU at all. */
   readonly notice?: string;
 }
@@ -15,7 +17,7 @@ export interface GpuVisibility {
 /** A command without a GPU request that is about to start. */
 export interface StartingCommand {
   readonly node: string;
-  /** The GPUs of that node. */
+  /** The GPUs of that node. Empty if it has none, or if no daemon knows them. */
   readonly gpus: readonly Gpu[];
   /** How `Gpu.user` may spell the account that the command runs as: its name and its ID. */
   readonly userNames: readonly string[];
@@ -28,7 +30,7 @@ export interface StartingCommand {
  * Records the value that dsh has given CUDA_VISIBLE_DEVICES, so that a nested dsh does not take it
  * for the user's choice. The value of a grant is preceded by `NODE:`.
  */
-const ORIGIN_VARIABLE = 'DSH_VISIBLE_DEVICES';
+export const ORIGIN_VARIABLE = 'DSH_VISIBLE_DEVICES';
 
 /** The variables with which users select GPUs. */
 const selectionVariables: { readonly [Kind in Gpu['kind']]: readonly string[] } = {
@@ -47,17 +49,19 @@ export function showGrantedGpus(node: string, granted: readonly GrantedGpu[]): G
 /** Returns the visibility of a command without a GPU request. A selection of the user's is kept. */
 export function hideTakenGpus(command: StartingCommand): GpuVisibility {
   const { node, gpus, userNames } = command;
-  if (gpus.length === 0) return UNRESTRICTED;
-  const { kind } = gpus[0]!;
+  const kind = gpus[0]?.kind ?? 'nvidia';
   const selection = classifySelection(command, kind);
   const visible = gpus.filter((gpu) => !isTaken(gpu, userNames));
   if (selection === 'valid') return UNRESTRICTED;
   if (selection === 'none' && visible.length === gpus.length) return UNRESTRICTED;
+  if (gpus.length === 0) {
+    return { variables: [], omittedNames: [...selectionVariables.amd, ORIGIN_VARIABLE] };
+  }
 
   const indexes = visible.map(({ index }) => index);
   const variables = withOrigin(restrictToGpus(kind, indexes), '');
   if (visible.length > 0) return { variables };
-  const notice = `${node}: the command sees no GPU, because all are reserved or in use by others; if it needs one, rerun it with --gpus 1`;
+  const notice = `${node}: the command sees no GPU, because all of this node's are reserved or in use by others; if it needs one, rerun it with --gpus 1`;
   return { variables, notice };
 }
 

@@ -1,8 +1,9 @@
 /** Gathers the facts that decide which GPUs a command sees (`core/gpu-visibility.ts`). */
-import type { ChosenNode } from '../../core/command/placement.ts';
+import type { ChosenNode, RunnerPlacement } from '../../core/command/placement.ts';
 import {
   type GpuVisibility,
   hideTakenGpus,
+  ORIGIN_VARIABLE,
   showGrantedGpus,
   UNRESTRICTED,
 } from '../../core/gpu-visibility.ts';
@@ -45,7 +46,7 @@ export async function planRunnerGpus(
   const { request, services } = invocation;
   const { node, nodeGpus } = placement;
   if (placement.gpus) return showGrantedGpus(node, placement.gpus);
-  if (!nodeGpus) return UNRESTRICTED;
+  if (!nodeGpus) return omitStaleSelection(invocation, placement);
 
   const isStale = preparationMs > GPU_LIST_AGE_MS_MAX;
   const gpus = (isStale && (await services.placer.listGpus(request, node))) || nodeGpus;
@@ -62,6 +63,19 @@ export function scheduleGpuNotice({ request, reply }: Invocation, { notice }: Gp
   if (notice === undefined || request.isRecipe || isForegroundRecipe) return;
   const delayMs = Math.round(NOTICE_DELAY_MS * TIME_SCALE);
   reply({ type: 'delayed-notice', delayMs, message: notice });
+}
+
+/** Keeps the GPUs that dsh has selected for an enclosing command from applying to another host. */
+function omitStaleSelection(
+  invocation: Invocation,
+  { node, isLocal }: RunnerPlacement,
+): GpuVisibility {
+  const { buffer, byteOffset, byteLength } = invocation.request.command;
+  // Most commands are not nested, and stay undecoded.
+  const isNested = Buffer.from(buffer, byteOffset, byteLength).includes(ORIGIN_VARIABLE);
+  return isNested && !isLocal
+    ? decide(invocation, { node, gpus: [], userNames: [] }, [])
+    : UNRESTRICTED;
 }
 
 function decide(

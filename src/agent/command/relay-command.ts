@@ -3,7 +3,7 @@ import { describeBlockedOutput } from '../../core/command/traffic.ts';
 import type { CommandEvent } from '../../core/command/transition.ts';
 import type { GpuVisibility } from '../../core/gpu-visibility.ts';
 import { formatGpuLock } from '../../core/gpus.ts';
-import { appendLaunchParameters } from '../../core/wire/command.ts';
+import { appendLaunchParameters, editCommandText } from '../../core/wire/command.ts';
 import { readNewestCtimeMs } from '../../core/wire/file-report.ts';
 import { type Frame, type FrameType, isFinalFrame } from '../../core/wire/frame.ts';
 import { checkClockSkew } from '../filesystem/mounts/clock-skew.ts';
@@ -93,12 +93,20 @@ function encodeStart(request: JobRequest, { placement, files, gpus }: ReadyNode)
   const { nice, isLocal, resourceLock } = placement;
   const { environmentOverrides = [] } = files.launchParameters;
   const command = files.adaptCommand?.(request.command) ?? request.command;
-  return appendLaunchParameters(command, {
+  return appendLaunchParameters(omitVariables(command, gpus.omittedNames), {
     resourceLock,
     minNice: isLocal ? 0 : nice,
     ...files.launchParameters,
     gpus: placement.gpus?.map(formatGpuLock),
     environmentOverrides: [...environmentOverrides, ...gpus.variables],
+  });
+}
+
+function omitVariables(command: Uint8Array, names: readonly string[] | undefined): Uint8Array {
+  if (!names) return command;
+  return editCommandText(command, (text, kind) => {
+    const name = Buffer.from(text).toString('latin1').split('=', 1)[0]!;
+    return kind === 'environment' && names.includes(name) ? undefined : text;
   });
 }
 

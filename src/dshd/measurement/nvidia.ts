@@ -30,7 +30,7 @@ const STALE_MS = 10_000;
 const BACKOFF_MS = { min: 1000, max: 60_000 } as const;
 const PROCESS_POLL_INTERVAL_MS = 5000;
 /** The processes are also listed once a GPU's memory use has changed by this much, to find its user. */
-const MEMORY_CHANGE_BYTES = 2 ** 30;
+const MEMORY_CHANGE_BYTES = 256 * 2 ** 20;
 const LINE_BYTES_MAX = 4096;
 
 /**

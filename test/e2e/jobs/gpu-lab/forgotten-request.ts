@@ -36,12 +36,12 @@ export default function defineTests(lab: GpuLab): void {
   });
 
   test('a GPU is hidden from the moment of its reservation until its job has exited', async () => {
-    const output = await lab.check(`for host in h1 h2 h1 h2; do
+    const output = await lab.check(`for host in $(printf 'h1 h2 %.0s' {1..10}); do
         dsh -q -H $host --gpus 1 --sh 'echo; read -r _ || :' < <(until [ -e done ]; do sleep 0.05; done) > >(read -r _; touch started) &
         until rm started 2>/dev/null; do sleep 0.01; done; dsh -q -H $host ${SHOW}
         touch done; wait $!; dsh -q -H $host ${SHOW}; rm done
       done`);
-    expect(output.split('\n').join(' ')).toBe('-1 all 1 all -1 all 1 all');
+    expect(`${output.replaceAll('\n', ' ')} `).toBe('-1 all 1 all '.repeat(10));
   });
 
   test('a GPU that is taken during a slow start is hidden too', async () => {
@@ -60,6 +60,7 @@ export default function defineTests(lab: GpuLab): void {
     expect(await lab.check(`dsh -q -H h1 --gpus 1 --sh '${inner}'`)).toBe('0\n1');
     await lab.setGpus('h1', { user: 'ben' });
     expect(await lab.check(`dsh -q -H h1 --sh '${inner}'`)).toBe('-1\n1');
+    expect(await lab.check(`dsh -q -H h1 dsh -q -H anna@h2 ${SHOW}`)).toBe('all');
   });
 
   test('a long command that sees no GPU gets a notice, but a short one does not', async () => {
@@ -67,14 +68,29 @@ export default function defineTests(lab: GpuLab): void {
       lab.setGpus('h1', { user: 'ben' }),
       lab.setGpus('h2', { user: 'ben' }, { user: 'unknown' }),
     ]);
-    for (const host of ['h1', 'h2']) {
-      const short = await lab.run(`dsh -H ${host} ${SHOW}`);
-      expect(short).toMatchObject({ status: 0, stdout: '-1\n', stderr: '' });
-      const long = `dsh -H ${host} --sh 'until [ -s ${host}.log ]; do sleep 0.1; done' 2>${host}.log`;
-      expect(`${await lab.check(`${long}; cat ${host}.log; rm ${host}.log`)}\n`).toMatch(NOTICE);
-    }
+    // In a process group of its own, as from an interactive shell, dsh replaces itself with a local command.
+    const clients = ['dsh -H h2', 'dsh -H h1', 'setsid -w dsh -H h1'];
+    await Promise.all(
+      clients.map(async (dsh, index) => {
+        const short = await lab.run(`${dsh} ${SHOW}`);
+        expect(short, dsh).toMatchObject({ status: 0, stdout: '-1\n', stderr: '' });
+        const log = `~/notice${index}`;
+        const long = `${dsh} --sh 'until [ -s ${log} ]; do sleep 0.1; done' 2>${log}; cat ${log}`;
+        expect((await lab.run(long)).stdout, dsh).toMatch(NOTICE);
+      }),
+    );
     await lab.check(`dsh --detach=h2 --name forgotten sleep 600
       until dshctl logs forgotten | grep -q -- --gpus; do sleep 0.2; done`);
+  });
+
+  test('a local command that sees no GPU still leaves its background processes running', async () => {
+    await lab.setGpus('h1', { user: 'ben' });
+    const start = `--sh '(until [ -e ~/stop ]; do sleep 0.1; done; echo stopped) &'`;
+    const script = `dsh -H h1 ${start}; setsid -w dsh -H h1 ${start}; echo returned; touch ~/stop`;
+    expect(await lab.run(script)).toMatchObject({
+      stdout: 'returned\nstopped\nstopped\n',
+      stderr: '',
+    });
   });
 
   test('a recipe sees no such GPU either, but gets no notice', async () => {
