@@ -20,7 +20,8 @@ const CONDITION_SEPARATOR = /([,?])/;
 /** Returns the query for the jobs that the value may refer to. */
 export function toAfterQuery(after: string): { ids: string[]; names: string[] } {
   const words = after.split(/[,?:]/).filter(Boolean);
-  return { ids: words, names: words };
+  const conditions = [after, ...after.split(CONDITION_SEPARATOR)];
+  return { ids: words, names: [...words, ...conditions.map((each) => splitCondition(each).list)] };
 }
 
 /**
@@ -29,8 +30,9 @@ export function toAfterQuery(after: string): { ids: string[]; names: string[] } 
  */
 export function toDependency(after: string, context: AfterContext): Result<string> {
   let dependency = '';
-  for (const part of after.split(CONDITION_SEPARATOR)) {
-    const isKept = part === '' || part === 'singleton' || CONDITION_SEPARATOR.test(part);
+  const isOneJob = isNameWithSeparators(splitCondition(after).list, context);
+  for (const part of isOneJob ? [after] : after.split(CONDITION_SEPARATOR)) {
+    const isKept = ['', ',', '?', 'singleton'].includes(part);
     const converted = isKept ? ({ ok: true, value: part } as const) : toCondition(part, context);
     if (!converted.ok) return { ok: false, reason: `--after: ${converted.reason}` };
     dependency += converted.value;
@@ -38,10 +40,21 @@ export function toDependency(after: string, context: AfterContext): Result<strin
   return { ok: true, value: dependency };
 }
 
+function splitCondition(text: string): { type: string; list: string } {
+  const [, type = 'afterok', list = ''] = CONDITION_PATTERN.exec(text)!;
+  return { type, list };
+}
+
+/** Returns whether a text is one name, such as `lr:0.1,seed:3`, rather than a list of jobs. */
+function isNameWithSeparators(text: string, { jobs }: AfterContext): boolean {
+  const isIdList = text.split(/[,?:]/).every((word) => JOB_ID_PATTERN.test(word));
+  return !isIdList && findNamedJobs(jobs, text).length > 0;
+}
+
 function toCondition(text: string, context: AfterContext): Result<string> {
   const { node } = context;
-  const [, type = 'afterok', list = ''] = CONDITION_PATTERN.exec(text)!;
-  const words = list.split(':');
+  const { type, list } = splitCondition(text);
+  const words = isNameWithSeparators(list, context) ? [list] : list.split(':');
   const ids: string[] = [];
   for (const [at, word] of words.entries()) {
     if (word === node && at < words.length - 1) continue;
@@ -72,7 +85,8 @@ function resolveWord(
   if (isOnNode(job)) return identified ? asId : { ok: true, value: String(job.id) };
 
   const id = formatId(job);
-  const reason = `job ${id} was not submitted to ${node}, so the new job cannot wait for it; run dshctl wait ${id} and omit --after`;
+  const option = job.source ? `--detach=${job.source.node}` : '--detach without a node';
+  const reason = `job ${id} was not submitted to ${node}, so the new job cannot wait for it; use ${option}, or run dshctl wait ${id} and omit --after`;
   return { ok: false, reason };
 }
 

@@ -2,16 +2,9 @@
 import { formatNames } from '../text/name-list.ts';
 import { formatId, isTaskFinished, type Job } from './job.ts';
 
-/**
- * Returns the jobs that have a name, newest first. A job that was handed over also matches
- * `NODE:NAME`.
- */
-export function findNamedJobs(jobs: readonly Job[], text: string): Job[] {
-  return sortNewestFirst(
-    jobs.filter(
-      ({ name, source }) => name === text || (name && source && `${source.node}:${name}` === text),
-    ),
-  );
+/** Returns the jobs that have a name, newest first. */
+export function findNamedJobs(jobs: readonly Job[], name: string): Job[] {
+  return sortNewestFirst(jobs.filter((job) => job.name === name));
 }
 
 /** Sorts jobs by the time of their submission, as the local clock has measured it. */

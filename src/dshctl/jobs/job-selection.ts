@@ -8,8 +8,9 @@ import {
   findNamedJobs,
   sortNewestFirst,
 } from '../../core/detached/job-names.ts';
-import type { Job } from '../../core/detached/job.ts';
+import { formatId, type Job } from '../../core/detached/job.ts';
 import { isForeground } from '../../core/jobs/job-state.ts';
+import type { JobReport } from '../../core/wire/control-report.ts';
 import { readUser } from '../../os/user.ts';
 import { formatJobId, getIdPrefix, type JobId, parseJobId } from './job-id.ts';
 import { queryLocalNodeName } from './submitting-node.ts';
@@ -53,20 +54,24 @@ export async function selectJobs(
 }
 
 /**
- * Returns the detached job that the user has submitted last from this node.
+ * Returns the detached job that the user has submitted last from this node. On a terminal, says
+ * which one that is.
  *
  * @throws If there is none.
  */
 export async function selectLatestJob(): Promise<JobId> {
   const [job] = sortNewestFirst(await callJobService({ op: 'list', isLatest: true }));
   if (!job) throw new Error('you have no detached job; start one with dsh --detach');
+  if (process.stderr.isTTY) printDiagnostic(`showing your latest job, ${formatId(job)}`);
   return toJobId(job);
 }
 
 /** Returns the jobs that the words may name. IDs keep working if the job service has failed. */
 async function listNamedJobs(words: readonly string[]): Promise<readonly Job[]> {
+  // A foreground command must not have to wait for the job service.
+  const published = words.some((id) => isForeground({ id })) ? await listPublishedJobs() : [];
   const names = words
-    .filter((id) => !isForeground({ id }))
+    .filter((word) => !published.some((job) => isForeground(job) && job.id === word))
     .flatMap((word) => [word, NODE_AND_NAME_PATTERN.exec(word)?.[2] ?? word]);
   if (names.length === 0) return [];
   try {
@@ -102,8 +107,11 @@ async function selectJob(
 async function exists({ user, node, job }: JobId): Promise<boolean> {
   if (node !== undefined) return isNode(node);
   if (user === undefined) return (await callJobService({ op: 'list', ids: [job] })).length > 0;
-  const published = (await tryQueryDaemon((daemon) => daemon.jobs())) ?? [];
-  return published.some((each) => each.user === user && each.id === job);
+  return (await listPublishedJobs()).some((each) => each.user === user && each.id === job);
+}
+
+async function listPublishedJobs(): Promise<readonly JobReport[]> {
+  return (await tryQueryDaemon((daemon) => daemon.jobs())) ?? [];
 }
 
 async function isNode(name: string): Promise<boolean> {

@@ -4,7 +4,7 @@ import { callJobService } from '../../clients/jobs/job-client.ts';
 import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printJson, printLines, reportError, printDiagnostic } from '../../cli/output.ts';
-import { formatJobId, type JobId } from './job-id.ts';
+import { formatJobId, type JobId, parseJobId } from './job-id.ts';
 import { findOwnTasks, POLL_WAIT_MS } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
@@ -62,9 +62,11 @@ async function listFailedJobs(): Promise<JobId[]> {
 async function rerunRemote(id: JobId, change: RerunChange): Promise<string[]> {
   const args = ['rerun', ...optionsByChange[change], formatJobId(id)];
   const started = await queryJobsOn(id.node!, args, v.object({ id: v.string() }));
+  // `id` may be a name.
+  const number = Number.parseInt(parseJobId(started[0]?.id ?? '')?.job ?? id.job);
   // The service does not poll for a job that it has seen finish.
   for (const { source } of await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: 0 })) {
-    if (source && source.node === id.node && source.id === Number.parseInt(id.job)) {
+    if (source && source.node === id.node && source.id === number) {
       await callJobService({ ...source, submitters: listSubmitters() });
     }
   }

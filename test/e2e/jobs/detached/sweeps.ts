@@ -46,7 +46,7 @@ export function defineSweepTests(
         `dshctl: array ${id} of root: ${counts}\n`,
       );
       expect((await sh(`dshctl jobs ${job}; touch ${from}.go`)).stdout).toContain(
-        `${counts}\ncommand: sh -c ${script}\ndirectory: ${directory}\nend of the log of ${id}_2:\n  3\n`,
+        `${counts}\ncommand: sh -c ${script}\ndirectory: ${directory}\nend of the log of ${job}_2:\n  3\n`,
       );
       expect((await waiting).status).toBe(1);
       expect(
@@ -54,10 +54,10 @@ export function defineSweepTests(
       ).toMatchObject({
         status: 0,
         stdout: `${job}_2\n`,
-        stderr: `dshctl: array ${job}: 4 succeeded, 0 running, 0 pending, 0 failed\ndshctl: job ${id}: no task has failed\n`,
+        stderr: `dshctl: array ${job}: 4 succeeded, 0 running, 0 pending, 0 failed\ndshctl: job ${job}: no task has failed\n`,
       });
       const logs = await sh(`{ dshctl logs ${job}_1 ${job}_3; dshctl logs ${job}_4; } | grep end`);
-      expect(logs.stdout).toBe(`${id}_1: end 1\n${id}_3: end 3\nend 4\n`);
+      expect(logs.stdout).toBe(`${job}_1: end 1\n${job}_3: end 3\nend 4\n`);
     },
   );
 

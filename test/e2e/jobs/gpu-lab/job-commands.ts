@@ -57,7 +57,8 @@ export default function defineTests(lab: GpuLab): void {
     const first = await submit('--detach echo first');
     await submit(`--detach --name ${first} echo second`);
     await submit('--detach --name 2077 echo third');
-    expect(await lab.check(`dshctl logs -f ${first} 2077`)).toBe('first\nthird');
+    await submit('--detach --name f2077 echo fourth');
+    expect(await lab.check(`dshctl logs -f ${first} 2077 f2077`)).toBe('first\nthird\nfourth');
   });
 
   test('a name works for a chain, a fetch, a rerun and a job that was submitted on another node', async () => {
@@ -70,6 +71,10 @@ export default function defineTests(lab: GpuLab): void {
 
     await submit('--detach --name remote echo hello', 'h2');
     expect(await lab.check('dshctl logs -f h2:remote')).toBe('hello');
+    await submit('--detach --name fit true', 'h2');
+    expect((await lab.run('dshctl rerun h2:fit')).stderr).toMatch(
+      /2 jobs are named fit: h2:\d+ .* h2:\d+ /,
+    );
   });
 
   test('every ID that is printed about a job of another node has the name of that node', async () => {

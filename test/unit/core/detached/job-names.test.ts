@@ -17,14 +17,14 @@ const jobs = [
   createJob(3, ['failed'], { name: 'train', submittedMs: 30 }),
   createJob(4, ['pending'], { name: '2', submittedMs: 40 }),
   createJob(5, ['pending'], { name: '2024', submittedMs: 50 }),
+  createJob(6, ['pending'], { name: 'lr:0.1,seed:3', submittedMs: 55 }),
   createCopy(7, 'train', 25),
   createCopy(8, 'eval', 60),
 ];
 
 test.each([
   ['train', '3 h2:7 1'],
-  ['h2:train', 'h2:7'],
-  ['h3:train', ''],
+  ['eval', 'h2:8'],
   ['trai', ''],
 ])('the name %s selects "%s", newest first', (name, ids) => {
   expect(findNamedJobs(jobs, name).map(formatId).join(' ')).toBe(ids);
@@ -49,6 +49,7 @@ describe('--after', () => {
     ['h1:3,h1:prep', 'h1', 'afterok:3,afterok:2'],
     ['2', 'h1', 'afterok:2'],
     ['2024', 'h1', 'afterok:5'],
+    ['afterany:lr:0.1,seed:3', 'h1', 'afterany:6'],
     ['99', 'h1', 'afterok:99'],
     ['eval', 'h2', 'afterok:8'],
     ['afterany:h2:train', 'h2', 'afterany:7'],
