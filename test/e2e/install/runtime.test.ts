@@ -28,7 +28,7 @@ async function expectBuildOnH2(): Promise<void> {
     `cd "$(mktemp -d -p ~)"; echo 'int main(void) { return 42; }' >a.c; echo 'a: a.o' >Makefile
     make -s CC='dsh -vH h2 cc' 2>&1; ./a || echo $?`,
   );
-  expect(output).toBe('dsh: h2\ndsh: h2\n42\n');
+  expect(output).toMatch(/^(?:dsh: h2\ndsh: h2: waited for .*\n){2}42\n$/);
 }
 
 /** Runs `dshctl up h2`, expects it to fail, and returns the reason. */
