@@ -68,6 +68,7 @@ test.each(['excluded', 'unreachable'])('a placement on an %s node is released', 
   const { lab, constraints, countReservations } = placeProvisionally({});
   if (cause === 'unreachable') {
     lab.send('g1', { op: 'place', id: 3, constraints });
+    lab.run(10);
     lab.send('g1', { op: 'unreachable', job: lab.placed(3)!.job });
   }
   const exclude = cause === 'excluded' ? ['g2'] : [];
