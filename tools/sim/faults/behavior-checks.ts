@@ -204,6 +204,8 @@ interface GossipSendHistory {
 const PLACEMENT_MS_MAX = 4 * 101 + 6;
 /** Each attempt may also wait three times for the slowest link: to reserve, to probe, and to move. */
 const LINK_DELAYS_MAX = 2 * 3;
+/** A chosen node that has GPUs gets this much longer to report their state. */
+const GPU_WAIT_MS_MAX = 2001;
 
 /**
  * Checks I8: a running daemon responds to every placement request in time, and chooses a node if
@@ -218,7 +220,8 @@ export const checkResponses: Check = ({ world, cpuWorkload, reportViolation }) =
     const nowMs = world.clock.nowMs();
     const stalledMs = Math.max(0, submittingNode.daemon.stalledUntilMs() - atMs);
     const delayMs = delaysMs.get(submittingNode.daemon.state()!) ?? 0;
-    if (nowMs - atMs > PLACEMENT_MS_MAX + LINK_DELAYS_MAX * delayMs + stalledMs) {
+    const gpuWaitMs = reply.op === 'placed' && reply.nodeGpus ? GPU_WAIT_MS_MAX : 0;
+    if (nowMs - atMs > PLACEMENT_MS_MAX + LINK_DELAYS_MAX * delayMs + gpuWaitMs + stalledMs) {
       reportViolation(
         'I8',
         `${submittingNode.node.name} took ${Math.round(nowMs - atMs)} ms to respond`,
