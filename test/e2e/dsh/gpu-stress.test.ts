@@ -126,7 +126,7 @@ describe('GPU jobs', {
     }
     await waitUntil('all GPUs to be free', async () => {
       const { stdout } = await lab.runFrom('h1', ['dshctl', 'status']);
-      return stdout.match(/^h\d:\d +free /gm)?.length === 14;
+      return stdout.match(/^h\d\/gpu\d +free /gm)?.length === 14;
     });
   });
 });
