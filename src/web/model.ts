@@ -29,11 +29,6 @@ function qualifyIfShared(jobs: Model['jobs']): Model['jobs'] {
   return users.size > 1 ? jobs.map((job) => qualifyForViewer(job, undefined)) : jobs;
 }
 
-/** Returns whether a job's ID includes its user, as `ben/41` does. */
-export function isQualified({ id }: { readonly id: string }): boolean {
-  return id.includes('/');
-}
-
 /** Returns whether jobs can be placed on a node. */
 export function isUsable({ cost }: NodeStatus): boolean {
   return cost !== null;

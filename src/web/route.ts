@@ -1,7 +1,6 @@
 /** Client-side routing: the URL fragment selects the view. */
-import { jobKey } from '../core/jobs/job-state.ts';
+import { hasUserPrefix, jobKey } from '../core/jobs/job-state.ts';
 import { orUndefined } from '../core/result.ts';
-import { isQualified } from './model.ts';
 
 /** Parses a URL fragment such as `#/node/newton`. The overview's `view` is empty. */
 export function parseRoute(hash: string): { readonly view: string; readonly name: string } {
@@ -21,5 +20,5 @@ export function jobHref(job: { user: string; id: string }): string {
 
 /** Returns `USER/ID`, which names a job in URLs whether or not the page shows the ID that way. */
 export function formatJobPath(job: { user: string; id: string }): string {
-  return isQualified(job) ? job.id : jobKey(job);
+  return hasUserPrefix(job) ? job.id : jobKey(job);
 }

@@ -1,8 +1,8 @@
 /** The jobs of the last ten minutes as bars, in one row per node and colored by user. */
-import { isFinished, jobKey } from '../core/jobs/job-state.ts';
+import { hasUserPrefix, isFinished, jobKey } from '../core/jobs/job-state.ts';
 import { formatCount, formatSeconds } from './format.ts';
 import { type Bar, layOutJobs, userColorIndex } from './layout.ts';
-import { isQualified, type Model } from './model.ts';
+import type { Model } from './model.ts';
 import { jobHref } from './route.ts';
 
 /** The timeline. It is hidden from screen readers, because the job table has the same data. */
@@ -41,7 +41,7 @@ function renderBar({ job, lane, from, to }: Bar) {
       style={{ '--user': color, '--lane': lane, '--from': from, '--to': to }}
       onClick={() => location.assign(jobHref(job))}
     >
-      {isQualified(job) && `${job.id} `}
+      {hasUserPrefix(job) && `${job.id} `}
       {job.name || job.command}
     </div>
   );

@@ -12,7 +12,7 @@ import { readCommandText } from '../../core/wire/command.ts';
 import { readUser } from '../../os/user.ts';
 import { parseEnvironment } from '../request.ts';
 import type { Channel } from '../transport/channel.ts';
-import { runQuery } from '../transport/query.ts';
+import { runQuery, STDOUT_ONLY } from '../transport/query.ts';
 import { TIME_SCALE } from '../transport/time-scale.ts';
 import type { Invocation } from './invocation.ts';
 import type { PreparedNode } from './prepare-node.ts';
@@ -30,7 +30,7 @@ export function planLocalGpus(invocation: Invocation, placement: ChosenNode): Gp
   const { node, nodeGpus } = placement;
   if (!nodeGpus) return UNRESTRICTED;
   const userNames = [readUser().name, String(process.getuid!())];
-  return decide(invocation, { node, gpus: nodeGpus, userNames }, []);
+  return applyVisibilityRules(invocation, { node, gpus: nodeGpus, userNames }, []);
 }
 
 /**
@@ -54,7 +54,7 @@ export async function planRunnerGpus(
   const userNames = hasNamedUser ? await queryUserNames(channel) : [];
   const login = files.launchParameters.loginEnvironment ?? [];
   const loginEntries = login.map((entry) => Buffer.from(entry).toString());
-  return decide(invocation, { node, gpus, userNames }, loginEntries);
+  return applyVisibilityRules(invocation, { node, gpus, userNames }, loginEntries);
 }
 
 /** Has the client show the notice about hidden GPUs, if the command turns out to run for long. */
@@ -74,11 +74,11 @@ function omitStaleSelection(
   // Most commands are not nested, and stay undecoded.
   const isNested = Buffer.from(buffer, byteOffset, byteLength).includes(ORIGIN_VARIABLE);
   return isNested && !isLocal
-    ? decide(invocation, { node, gpus: [], userNames: [] }, [])
+    ? applyVisibilityRules(invocation, { node, gpus: [], userNames: [] }, [])
     : UNRESTRICTED;
 }
 
-function decide(
+function applyVisibilityRules(
   { request }: Invocation,
   facts: { node: string; gpus: readonly Gpu[]; userNames: readonly string[] },
   loginEntries: readonly string[],
@@ -96,7 +96,7 @@ async function queryUserNames(channel: Channel): Promise<readonly string[]> {
   if (remoteUserNames.has(channel)) return remoteUserNames.get(channel)!;
   // The account may have no name.
   const argv = ['/bin/sh', '-c', 'id -un; id -u'];
-  const fields = { arguments: argv, nullDevices: 0b101, usesNodeLogin: true };
+  const fields = { arguments: argv, nullDevices: STDOUT_ONLY, usesNodeLogin: true };
   const result = await runQuery(channel, fields).catch(() => undefined);
   if (!result?.isSuccess) return [];
   remoteUserNames.set(channel, result.output.split('\n').filter(Boolean));

@@ -3,7 +3,7 @@ import type { LaunchParameters } from '../../core/wire/command.ts';
 import { type LoginEnvironment, readLoginEnvironment } from '../../ssh/login-environment.ts';
 import type { Notifier } from '../notifier.ts';
 import type { Channel } from '../transport/channel.ts';
-import { runQuery } from '../transport/query.ts';
+import { runQuery, STDOUT_ONLY } from '../transport/query.ts';
 
 /** A failure is cached too, because every command would otherwise wait for the time limit. */
 const logins = new WeakMap<Channel, Promise<LoginEnvironment>>();
@@ -12,8 +12,6 @@ const checksums = new WeakMap<Channel, string>();
 
 const CHECKSUM_SCRIPT = `cd; cksum .profile .bash_profile .bash_login .bashrc .bash_aliases .zshenv .zprofile .zshrc \
   .login .cshrc .tcshrc .config/fish/config.fish /etc/profile /etc/profile.d/* /etc/bash.bashrc`;
-/** Redirects stdin and stderr. */
-const nullDevices = 0b101;
 
 /**
  * Invalidates the cached environment if the node's startup files have changed. This takes a round
@@ -22,7 +20,11 @@ const nullDevices = 0b101;
  */
 export async function refreshNodeLogin(channel: Channel): Promise<void> {
   const argv = ['/bin/sh', '-c', CHECKSUM_SCRIPT];
-  const { output } = await runQuery(channel, { arguments: argv, nullDevices, usesNodeLogin: true });
+  const { output } = await runQuery(channel, {
+    arguments: argv,
+    nullDevices: STDOUT_ONLY,
+    usesNodeLogin: true,
+  });
   if (output !== checksums.get(channel)) logins.delete(channel);
   checksums.set(channel, output);
 }
@@ -46,7 +48,7 @@ export async function planNodeLogin(
 
 function queryLogin(node: string, channel: Channel): Promise<LoginEnvironment> {
   const login = readLoginEnvironment(node, async (argv) => {
-    const fields = { arguments: argv, nullDevices, usesNodeLogin: true };
+    const fields = { arguments: argv, nullDevices: STDOUT_ONLY, usesNodeLogin: true };
     return (await runQuery(channel, fields, 'latin1')).output;
   });
   login.catch(() => logins.delete(channel));

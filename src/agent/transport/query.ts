@@ -7,6 +7,9 @@ import { SHORT_LEASE_MS } from './leases.ts';
 /** The fields of every query. A background process, such as a profile's, must neither delay nor outlive it. */
 const defaults = { directory: '/', leftoverWaitMs: 0, graceMs: 1000 };
 
+/** The `nullDevices` of a query that needs only its stdout: stdin and stderr. */
+export const STDOUT_ONLY = 0b101;
+
 /** Runs a command with little output in the node's own `/`. Rejects if the connection is lost. */
 export function runQuery(
   channel: Channel,

@@ -118,14 +118,14 @@ export async function resolveAfter(
 ): Promise<string> {
   const after = request.after.join();
   if (after === '') return '';
-  const node = target ?? (await findLocalNodeName(launch));
+  const node = target ?? (await querySubmittingNode(launch));
   const jobs = await listJobs(toAfterQuery(after));
   const dependency = toDependency(after, { node, isLocal: target === undefined, jobs });
   if (!dependency.ok) throw new Error(dependency.reason);
   return dependency.value;
 }
 
-async function findLocalNodeName({ environment }: Launch): Promise<string> {
+async function querySubmittingNode({ environment }: Launch): Promise<string> {
   const daemon = await connectOrStartDaemon(fromEnvironmentEntries(environment));
   return (await daemon?.about().finally(daemon.close))?.node ?? hostname();
 }

@@ -1,5 +1,6 @@
 /** Summarizes job arrays, for dshctl and the web page. */
 import type { JobReport } from '../wire/control-report.ts';
+import { hasUserPrefix } from './job-state.ts';
 
 type ArrayRow = Pick<JobReport, 'id' | 'progress'> & { user?: string; from?: string };
 
@@ -10,8 +11,7 @@ type ArrayRow = Pick<JobReport, 'id' | 'progress'> & { user?: string; from?: str
 export function describeArrays(rows: readonly ArrayRow[]): string[] {
   const lines = new Map<string, string>();
   for (const { id, user, from, progress } of rows) {
-    // Another user's ID already starts with their name.
-    const owner = id.includes('/') ? '' : [user, from].filter(Boolean).join('@');
+    const owner = hasUserPrefix({ id }) ? '' : [user, from].filter(Boolean).join('@');
     const arrayId = id.replace(/_[^_]*$/, '');
     const title = owner ? `array ${arrayId} of ${owner}` : `array ${arrayId}`;
     if (!progress || lines.has(title)) continue;

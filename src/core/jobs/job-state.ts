@@ -39,6 +39,11 @@ export function qualifyForViewer<Job extends JobReport>(job: Job, viewer: string
   return isForeground(job) || job.user === viewer ? job : prefixJobIds(job, `${job.user}/`);
 }
 
+/** Returns whether a job's ID includes its user, as `ben/41` does. */
+export function hasUserPrefix({ id }: Pick<JobReport, 'id'>): boolean {
+  return id.includes('/');
+}
+
 /** Puts a prefix such as `newton:` before a job's ID, and before the IDs in its reason. */
 export function prefixJobIds<Job extends Pick<JobReport, 'id' | 'reason'>>(
   job: Job,

@@ -28,10 +28,8 @@
  */
 import type { Context } from '../state/daemon-state.ts';
 import { createNonce, sendPacket } from '../gossip/send.ts';
-import { hasGpus } from '../load/free-resources.ts';
 import { requestReservation } from './reservations.ts';
-import { markFinished } from '../state/reservation-table.ts';
-import { recordPlacement, refuseWithoutNode } from './responses.ts';
+import { refuseWithoutNode } from './responses.ts';
 import {
   drawShortlist,
   findCheapest,
@@ -45,19 +43,15 @@ import {
   getDelayMs,
   getDueMs,
   getSentMs,
-  GPU_LIST_TIMEOUT_MS,
   HEDGE_DELAY_MS,
   listAwaited,
   PROBE_TIMEOUT_MS,
   setDeadline,
 } from './deadlines.ts';
-import { recordSelection } from './explain.ts';
+import { completeSelection, releaseReservation } from './complete-selection.ts';
 import { createEvaluationContext, createEvaluator, hasFreeCpu, evaluateNode } from './evaluate.ts';
 import type { Evaluation, NodeSelection, PlacementRequest } from '../state/placement-state.ts';
-import { applyBuildRules, listNodesToWarm } from './build-commands.ts';
-
-/** A build reacts to a drain, or to the load of other users, at most this much later. */
-const REUSABLE_MS = 3000;
+import { applyBuildRules } from './build-commands.ts';
 
 /**
  * Starts choosing a node for a job. The client gets its response either immediately, or once the
@@ -316,49 +310,4 @@ function reserveOn(context: Context, selection: NodeSelection, nodeIndex: number
   selection.reservation = { nodeIndex, job };
   requestReservation(context, node, job, request.constraints, nonce);
   if (nodeIndex !== state.selfIndex) outstanding.add(nodeIndex);
-}
-
-function releaseReservation(context: Context, { reservation, nonce }: NodeSelection): void {
-  const { state, nowMs } = context;
-  if (!reservation) return;
-  const node = state.roster.nodes[reservation.nodeIndex]!.id;
-  state.virtualLoads.delete(nonce);
-  if (reservation.nodeIndex === state.selfIndex) {
-    markFinished(state.reservations, node, reservation.job, nowMs);
-  } else {
-    sendPacket(context, node, { type: 'release', job: reservation.job });
-  }
-}
-
-/** Responds to the client, unless the state of the chosen node's GPUs is yet to arrive. */
-function completeSelection(context: Context, selection: NodeSelection): void {
-  const { state, nowMs } = context;
-  const { nodeIndex } = selection.reservation!;
-  const lacksGpus = selection.outstanding.has(nodeIndex) && hasGpus(state, nodeIndex);
-  if (!lacksGpus || selection.isAwaitingGpus) {
-    respond(context, selection);
-    return;
-  }
-  selection.isAwaitingGpus = true;
-  selection.deadlineMs = nowMs + GPU_LIST_TIMEOUT_MS;
-  state.selections.set(selection.nonce, selection);
-}
-
-function respond(context: Context, selection: NodeSelection): void {
-  const { state, effects } = context;
-  const { request, nonce, reservation, evaluations } = selection;
-  const { client, id } = request;
-  state.selections.delete(nonce);
-  if (!state.clients.has(client)) {
-    // The client disconnected during the selection.
-    releaseReservation(context, selection);
-    return;
-  }
-  state.counters.placements += 1;
-  recordSelection(context, selection);
-  const placement = recordPlacement(context, request, reservation!.nodeIndex, reservation!.job);
-  // A node subtracts reserved memory from its free memory only while the reservation is new.
-  const reusableMs = request.constraints.memoryBytes > 0 ? 0 : REUSABLE_MS;
-  const advice = request.profile && { nodesToWarm: listNodesToWarm(evaluations), reusableMs };
-  effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement, ...advice } });
 }
