@@ -1,4 +1,5 @@
 /** Lists the environment variables that dsh sets to describe a Slurm job, by their exact names. */
+import { ORIGIN_VARIABLE } from '../core/gpu-visibility.ts';
 
 const suffixes = [
   ['JOB_ID', 'JOBID', 'JOB_NAME', 'JOB_PARTITION', 'RESTART_COUNT'],
@@ -17,4 +18,5 @@ export const jobVariables: readonly string[] = [
   'SLURMD_NODENAME',
   ...suffixes.map((suffix) => `SLURM_${suffix}`),
   ...['AMD', 'CUDA', 'HIP', 'NVIDIA', 'ROCR'].map((prefix) => `${prefix}_VISIBLE_DEVICES`),
+  ORIGIN_VARIABLE,
 ];
