@@ -10,7 +10,7 @@ export interface GpuVisibility {
   readonly variables: readonly string[];
   /** The names of the caller's variables that the command must not get. */
   readonly omittedNames?: readonly string[];
-  /** Present if the command sees no GPU at all. */
+  /** The notice for the user, if the command sees no GPU at all. */
   readonly notice?: string;
 }
 

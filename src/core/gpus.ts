@@ -87,7 +87,7 @@ export interface GpuReading
   readonly totalBytes?: number;
   readonly usedBytes?: number;
   readonly isUnusable: boolean;
-  /** The driver has stopped responding, so the values are stale or absent. */
+  /** Whether the driver has stopped responding, so the values are stale or absent. */
   readonly isUnresponsive?: boolean;
 }
 
@@ -99,11 +99,13 @@ export interface GpuProcess {
 }
 
 /**
- * A GPU whose memory use is below this counts as idle, because the driver and a desktop's display
+ * The memory use below which a GPU counts as idle, because the driver and a desktop's display
  * always use some memory.
  */
 const IDLE_GPU_BYTES = 2 * 2 ** 30;
-/** A GPU counts as used if one process uses more than this. Desktop programs use less. */
+/**
+ * The memory use above which a single process makes a GPU count as used. Desktop programs use less.
+ */
 const LARGE_PROCESS_BYTES = 100 * 2 ** 20;
 
 /** What the node knows about GPU use, in addition to the driver's readings. */
@@ -206,7 +208,7 @@ export interface GpuLock {
   /** The reserved memory, or 0 for the whole GPU. */
   readonly shareBytes: number;
   readonly uid: number;
-  /** The job's processes are descendants of this process. */
+  /** The process from which the job's processes descend. */
   readonly pid: number;
   /** When the lock was acquired, in seconds since boot. */
   readonly sinceSeconds: number;

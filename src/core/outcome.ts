@@ -9,15 +9,17 @@
  */
 export const exitStatuses = {
   /**
-   * The nodes see different file versions. Either an input file did not match on the remote node
-   * and the command did not start, or the command exited with 0 but its output did not become
-   * visible on the local node.
+   * The status if the nodes see different file versions. Either an input file did not match on the
+   * remote node and the command did not start, or the command exited with 0 but its output did not
+   * become visible on the local node.
    */
   incoherent: 122,
-  /** The connection was lost after the command started, so its outcome is unknown. */
+  /** The status if the connection was lost after the command started, so its outcome is unknown. */
   lost: 123,
   timeout: 124,
-  /** The command did not start, so a retry is safe. Also used for invalid dsh options. */
+  /**
+   * The status if the command did not start, so a retry is safe. Also used for invalid dsh options.
+   */
   notStarted: 125,
   notExecutable: 126,
   notFound: 127,
@@ -31,7 +33,9 @@ export const failureReasons = {
   'not-executable': 4,
   'bad-request': 5,
   'spawn-failed': 6,
-  /** The remote node and the client see different versions of the command's files. */
+  /**
+   * A mismatch between the versions of the command's files that the remote node and the client see.
+   */
   incoherent: 7,
 } as const;
 /** Why a command did not start. */

@@ -50,7 +50,7 @@ export type Cost = (candidate: Candidate, resources: JobResources) => number;
 
 /** The default export of a policy module, which may also be just the `cost` function. */
 export interface Policy {
-  /** Shown in messages and explanations. Default: the file name. */
+  /** The policy's name in messages and explanations. Default: the file name. */
   readonly name?: string;
   readonly cost: Cost;
   /** Returns the named terms of the cost, to explain a decision. */

@@ -7,13 +7,16 @@ import { compareAccounts } from './accounts.ts';
 import { type FreeResources, tryFit } from '../load/free-resources.ts';
 import type { Account, QueueEntry } from '../state/queue-state.ts';
 
-/** Smaller jobs may overtake a large one for this long. The large job is then _overdue_. */
+/** How long smaller jobs may overtake a large one. The large job is then _overdue_. */
 const OVERTAKING_MS = 600_000;
 
 /** An entry whose turn it is. */
 export interface Turn {
   readonly entry: QueueEntry;
-  /** The caller adds what the entry receives to `account.held`, which affects the later turns. */
+  /**
+   * The entry's account. The caller adds what the entry receives to `account.held`, which affects
+   * the later turns.
+   */
   readonly account: Account<QueueEntry>;
   /** The oldest entry of each account that has not had a turn yet. */
   readonly rivals: ReadonlySet<QueueEntry>;

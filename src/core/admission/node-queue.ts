@@ -29,22 +29,22 @@ import {
  */
 const OFFER_TIMEOUT_MS = 1000;
 /**
- * If a dispatcher lets an offer expire, it is _demoted_ for this long: its jobs go to the back of
- * the queue.
+ * How long a dispatcher that lets an offer expire is _demoted_: its jobs go to the back of the
+ * queue.
  */
 const DEMOTION_MS = 5000;
 /**
- * If jobs were pending when a node restarted, it makes no offers for this long, so that all
- * dispatchers can first resend their pending requests.
+ * How long a node makes no offers if jobs were pending when it restarted, so that all dispatchers
+ * can first resend their pending requests.
  */
 const RECOVERY_MS = 3000;
-/** A pending request expires after five ticks unless its dispatcher sends it again. */
+/** How long a pending request lasts unless its dispatcher sends it again: five ticks. */
 const PENDING_REQUEST_TTL_MS = 7500;
 /**
- * A pending job normally _closes_ only one shared GPU, which then accepts no new fractional jobs
- * (jobs that use --gpu-mem). But a job that is already on that GPU may run for days. Once a
- * job has been pending for this long, it therefore closes every suitable shared GPU to the
- * fractional jobs that are behind it in the queue.
+ * How long a job must be pending before it _closes_ every suitable shared GPU to the fractional
+ * jobs (jobs that use --gpu-mem) that are behind it in the queue. A pending job normally closes
+ * only one shared GPU, which then accepts no new fractional jobs. But a job that is already on that
+ * GPU may run for days.
  */
 const STARVATION_MS = 3_600_000;
 

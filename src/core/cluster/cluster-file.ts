@@ -62,7 +62,10 @@ interface NodeEntry {
   readonly line: number;
 }
 
-/** Also matches `broadcast ADDRESS`, so that this mistake gets a helpful message. */
+/**
+ * Returns whether a line sets the broadcast address. It also matches `broadcast ADDRESS`, so that
+ * this mistake gets a helpful message.
+ */
 function isBroadcastLine([first, second = '']: readonly string[]): boolean {
   return first!.startsWith(BROADCAST_PREFIX) || (first === 'broadcast' && isAddress(second));
 }
@@ -122,7 +125,10 @@ function parseAttributes(fields: readonly string[]): Attribute | string {
 
 type Attribute = Partial<ClusterNode>;
 
-/** A node name becomes an argument of ssh, so it must never look like an option. */
+/**
+ * Returns whether `text` is a valid node name. A name becomes an argument of ssh, so it must never
+ * look like an option.
+ */
 function isNodeName(text: string): boolean {
   return (
     text.length <= NODE_NAME_CHARACTERS_MAX && /^[\p{L}\p{N}_.:][\p{L}\p{N}_.:-]*$/u.test(text)

@@ -3,14 +3,14 @@ import { findNearest } from '../text/nearest.ts';
 
 /** A node and its settings from the cluster file. */
 export interface ClusterNode {
-  /** `nodeId(name)`, which identifies the node in packets. */
+  /** The ID that identifies the node in packets: `nodeId(name)`. */
   readonly id: number;
   readonly name: string;
-  /** Multiplies the load: 2 means a node that is half as fast. */
+  /** The factor by which the load is multiplied: 2 means a node that is half as fast. */
   readonly loadWeight: number;
   /**
-   * Divides the memory term of the node's placement cost. As in the original dsh, a higher weight
-   * means that the node has faster memory.
+   * The divisor of the memory term in the node's placement cost. As in the original dsh, a higher
+   * weight means that the node has faster memory.
    */
   readonly memoryWeight: number;
   /**
@@ -24,7 +24,10 @@ export interface ClusterNode {
   readonly destination: string;
   /** CPUs that jobs may use. Overrides the number that the node measures. */
   readonly cpus?: number;
-  /** Set by `cpus=0`. `cpus` is then absent, because a job that names the node uses its real CPUs. */
+  /**
+   * Whether the node is submit-only, as set by `cpus=0`. `cpus` is then absent, because a job that
+   * names the node uses its real CPUs.
+   */
   readonly isSubmitOnly?: true;
   /** Speed of one CPU, relative to other nodes. Default: 1. */
   readonly speed: number;
@@ -34,7 +37,7 @@ export interface ClusterNode {
    * interactive session on the node, otherwise 0.
    */
   readonly nice?: number;
-  /** See `poolOf`. */
+  /** The name of the node's pool (see `poolOf`). */
   readonly pool?: string;
 }
 

@@ -2,7 +2,10 @@
 import { addressesOf, type ClusterNode, poolOf } from './cluster.ts';
 import { attributeKeys, parseClusterFile } from './cluster-file.ts';
 
-/** With this many addresses and SETTINGS_BYTES_MAX, a description still fits in a packet. */
+/**
+ * The most addresses in a description. With this many and SETTINGS_BYTES_MAX, it still fits in a
+ * packet.
+ */
 const ADDRESSES_MAX = 8;
 /** The maximum size of a description that has one short address. */
 export const SETTINGS_BYTES_MAX = 1000;

@@ -16,19 +16,26 @@ export const repairAttemptSchema = v.object({
   /** Identifies the remote shell and the ssh-agent. */
   credentials: v.string(),
   /**
+   * How the attempt has failed:
    * - `unavailable`: no login was possible, because the host is offline or booting, for example.
    * - `rejected`: authentication has failed.
    * - `unrepairable`: the login has succeeded, but the node needs the user's attention.
    */
   failure: v.optional(v.picklist(['unavailable', 'rejected', 'unrepairable'])),
-  /** Set if the host responded but could not be repaired: the reason, and what to do. */
+  /** The reason and the remedy, if the host responded but could not be repaired. */
   problem: v.optional(v.string()),
 });
 
-/** Just below the interval at which a process looks for nodes to repair. */
+/**
+ * The minimum time between attempts, just below the interval at which a process looks for nodes to
+ * repair.
+ */
 const INTERVAL_MS = 4000;
 const UNREPAIRABLE_INTERVAL_MS = 60_000;
-/** 10 s, 40 s, 160 s and then 10 minutes, which stays below fail2ban's default limit. */
+/**
+ * The first delay after a rejected login. The delays are 10 s, 40 s, 160 s and then 10 minutes,
+ * which stays below fail2ban's default limit.
+ */
 const BACKOFF_MS_MIN = 10_000;
 const BACKOFF_FACTOR = 4;
 const BACKOFF_MS_MAX = 600_000;

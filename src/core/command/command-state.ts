@@ -20,26 +20,35 @@ export interface LifeCycleOptions
 /** Where a command is in its life cycle, with the data that exists only there. */
 export type Phase = Placing | Starting | Running | Stopping | { readonly name: 'finished' };
 
-/** The command is waiting for a slot or a node. */
+/** The phase in which the command is waiting for a slot or a node. */
 export interface Placing {
   readonly name: 'placing';
   /** Why the daemon has refused the command, while it is asked for a submit-only local node. */
   readonly refusal?: string;
 }
 
-/** The node is being prepared, or the client is taking a lock. START has not been sent. */
+/**
+ * The phase in which the node is being prepared, or the client is taking a lock. START has not been
+ * sent.
+ */
 export interface Starting {
   readonly name: 'starting';
   readonly attempt: AttemptState;
 }
 
-/** START has been sent. A command is `disconnected` during an outage, which it outlasts. */
+/**
+ * The phase after START has been sent. A command is `disconnected` during an outage, which it
+ * outlasts.
+ */
 export interface Running {
   readonly name: 'running' | 'disconnected';
   readonly run: Run;
 }
 
-/** The run has ended, and what follows must wait until its files are closed, fenced or restored. */
+/**
+ * The phase after the run has ended, in which what follows must wait until its files are closed,
+ * fenced or restored.
+ */
 export type Stopping = { readonly name: 'stopping'; readonly run: Run } & (
   | { readonly awaits: 'close'; readonly frame: FinalFrame }
   | { readonly awaits: 'fence'; readonly cause: Termination | Loss }
@@ -49,9 +58,9 @@ export type Stopping = { readonly name: 'stopping'; readonly run: Run } & (
 /** One attempt to start the command on a node. */
 export interface AttemptState {
   readonly placement: ChosenNode;
-  /** Set for a fallback or a local rerun, after which no other node is tried. */
+  /** Whether this is a fallback or a local rerun, after which no other node is tried. */
   readonly isLast?: true;
-  /** Set once the node's mounts have been compared with the local ones a second time. */
+  /** Whether the node's mounts have been compared with the local ones a second time. */
   readonly hasFreshMounts?: true;
 }
 
@@ -79,6 +88,7 @@ export interface Termination {
 /** A run that has ended without a usable outcome. */
 export interface Loss {
   /**
+   * How the run was lost:
    * - `connection-lost`: its lease, channel or file forwarding ended before its final frame arrived.
    * - `lost`: the runner has reported it as lost, or its files could not be closed.
    * - `needs-local`: it is a recipe command that can get make's result only on the local node.
@@ -90,6 +100,7 @@ export interface Loss {
 /** Why an attempt did not start the command. */
 export interface StartFailure {
   /**
+   * The kind of failure:
    * - `unreachable`: no channel to the node could be opened.
    * - `files-unavailable`: the node cannot access the caller's files.
    * - `rejected`: another job has locked the CPUs, memory or GPUs without the daemon's knowledge, or

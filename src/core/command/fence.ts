@@ -4,7 +4,7 @@ import type { Result } from '../result.ts';
 /** What the file server reports once it accepts no more of a command's changes. */
 export interface Fence<Changes = unknown> {
   /**
-   * False if a local disk did not respond in time. One change per filesystem may then still take
+   * Whether every local disk responded in time. If not, one change per filesystem may still take
    * effect, and files may stay open and locked, so the command must not be run again.
    */
   readonly isComplete: boolean;
@@ -17,7 +17,7 @@ export interface Fence<Changes = unknown> {
 /** What a recipe command has done that no rollback undoes. It is `unknown` without a syscall broker. */
 export type SideEffect = 'connected' | 'locked' | 'unknown';
 
-/** These limits keep the message within a frame, and readable. */
+/** The limits on the files that a message names, which keep it within a frame, and readable. */
 const NAMED_FILES_MAX = 5;
 const NAMED_BYTES_MAX = 1500;
 

@@ -69,7 +69,10 @@ function accept(transition: Transition, placement: ChosenNode): Phase {
   return start(transition, { placement });
 }
 
-/** When no node is left, falls back to the local node if the request allows that, or else fails. */
+/**
+ * Handles the case that no node is left: falls back to the local node if the request allows that,
+ * or else fails.
+ */
 function failOrFallBack(transition: Transition, reason: string): Phase {
   const { options, history, effects } = transition;
   const failure = history.failure ?? { type: 'failed', reason: 'no-node', message: reason };

@@ -18,7 +18,7 @@ const sideEffectClauses = {
 interface LostRun {
   readonly run: Run;
   readonly cause: Loss;
-  /** Undefined without file forwarding. */
+  /** The result of fencing the run, or undefined without file forwarding. */
   readonly fence: Fence | undefined;
 }
 

@@ -59,7 +59,10 @@ function handleStart({ history, effects }: Transition, phase: Running, pid: numb
   return { ...phase, run: { ...phase.run, pid } };
 }
 
-/** The signal is already on its way, but the user must not wait a whole lease for it to arrive. */
+/**
+ * Handles a termination signal by probing the node, or by canceling the command during an outage.
+ * The signal is already on its way, but the user must not wait a whole lease for it to arrive.
+ */
 function handleSignal(transition: Transition, phase: Running, signal: number): Phase {
   const timeoutMs = signalTimeoutsMs.get(signal);
   if (timeoutMs === undefined) return phase;
@@ -88,7 +91,10 @@ function handleFinalFrame(transition: Transition, run: Run, frame: FinalFrame): 
   return stop(transition, run, frame);
 }
 
-/** The node's mounts may have changed since they were compared, so it gets one more chance. */
+/**
+ * Handles a run that could not access the caller's files. The node's mounts may have changed since
+ * they were compared, so it gets one more chance.
+ */
 function handleMissingFiles(transition: Transition, run: Run, reason: string): Phase {
   const { options, observed, effects } = transition;
   const { placement, hasFreshMounts } = run;

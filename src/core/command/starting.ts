@@ -3,7 +3,10 @@ import type { AttemptState, Phase, StartFailure, Starting } from './command-stat
 import { requestNode, runInClient } from './placing.ts';
 import { type CommandEvent, finish, type Transition } from './transition.ts';
 
-/** After this many rejections, a job that does not queue gives up on each node that rejects it. */
+/**
+ * The number of rejections after which a job that does not queue gives up on each node that rejects
+ * it.
+ */
 const REJECTIONS_MAX = 3;
 
 /** Handles an event while the node is being prepared, or the client is taking a lock. */

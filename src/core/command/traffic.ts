@@ -24,11 +24,17 @@ export const NO_TRAFFIC: Traffic = {
   receivedBytes: 0,
 };
 
-/** A slow link is explained once it has cost a command this much. */
+/** How long a command must have waited for a slow link before a notice explains the delay. */
 export const DELAY_NOTICE_MS = 5000;
-/** The link is measured from this much waiting on, which gives several samples before that notice. */
+/**
+ * How long a command must have waited before the link is measured. This leaves time for several
+ * samples before the notice.
+ */
 const MEASUREMENT_START_MS = 1000;
-/** 250 Mbit/s. A transfer that saturates a fast link also inflates its round-trip time. */
+/**
+ * The throughput from which a link counts as fast: 250 Mbit/s. A transfer that saturates a fast
+ * link also inflates its round-trip time.
+ */
 const FAST_BYTES_PER_MS = 31_250;
 
 /** Returns the sum of a total and some further traffic. */

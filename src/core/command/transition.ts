@@ -12,11 +12,13 @@ import type { ChosenNode, PlacementResult, RunnerPlacement } from './placement.t
 
 /** An input to `stepCommand`. An event that does not apply to the current phase is ignored. */
 export type CommandEvent =
-  /** The command may be placed, preferably not on the nodes where other commands have failed. */
+  /**
+   * Allows the command to be placed, preferably not on the nodes where other commands have failed.
+   */
   | Message<'admitted', { unusableNodes: readonly string[] }>
-  /** In place of `admitted`: the options contain a mistake, so the command must run nowhere. */
+  /** Reports a mistake in the options, in place of `admitted`. The command must run nowhere. */
   | Message<'invalid', { reason: string }>
-  /** In place of `admitted`: the client is to run the command, without a placement. */
+  /** Leaves the command to the client without a placement, in place of `admitted`. */
   | Message<'kept-local'>
   | Message<'resumed'>
   | Message<'placed', { placement: PlacementResult }>
@@ -24,15 +26,18 @@ export type CommandEvent =
   | Message<'start-failed', StartFailure>
   | Extract<Frame, { type: 'lock-result' | 'started' | 'signal' }>
   | Message<'disconnected' | 'reconnected' | 'file-failed'>
-  /** An outage has outlasted the command's --timeout. */
+  /** Reports that an outage has outlasted the command's --timeout. */
   | Message<'timed-out'>
   | Message<'probe-failed', { signal: number }>
-  /** The final frame has arrived from the runner, or from a client that ran the command itself. */
+  /** Delivers the final frame from the runner, or from a client that ran the command itself. */
   | Message<'ended', { frame: FinalFrame }>
   | Message<'connection-lost' | 'close-failed' | 'rollback-failed', { reason: string }>
-  /** `hints` are the file server's notices that matter only if the command has failed. */
+  /**
+   * Reports that the run's files are closed. `hints` are the file server's notices that matter only
+   * if the command has failed.
+   */
   | Message<'closed', { hints: readonly string[] }>
-  /** `fence` is undefined without file forwarding. */
+  /** Reports that the run is fenced. `fence` is undefined without file forwarding. */
   | Message<'fenced', { fence: Fence | undefined }>
   | Message<'rolled-back'>
   | Message<'client-closed' | 'input-overflowed'>
@@ -43,29 +48,38 @@ export type CommandEffect =
   | Message<'reply', { frame: Frame }>
   /** Shows a notice at most once per topic and terminal session. */
   | Message<'notify-once', { topic: string; message: string }>
-  /** The message never quotes the runner or the file server, because they may quote an argument. */
+  /**
+   * Writes to the log. The message never quotes the runner or the file server, because they may
+   * quote an argument.
+   */
   | Message<'log', { level: 'error' | 'warn' | 'info'; message: string }>
-  /** `placed`. A `fallback` is a request for the local node even if it is submit-only. */
+  /**
+   * Asks for a node. `placed`. A `fallback` is a request for the local node even if it is
+   * submit-only.
+   */
   | Message<'request-node', { excluded: readonly string[]; scope: 'any' | 'local' | 'fallback' }>
-  /** `resumed`, after a random time, so that two rejected jobs do not collide again. */
+  /** Waits for a random time, so that two rejected jobs do not collide again. `resumed`. */
   | Message<'pause'>
-  /** `resumed`, once the remaining nodes have a slot in the build throttle. */
+  /** Waits until the remaining nodes have a slot in the build throttle. `resumed`. */
   | Message<'requeue', { lostNodes: readonly string[] }>
   /** Shows the notices that come with a placement. */
   | Message<'announce', { placement: ChosenNode }>
   /** Tells the client to run the command, and the daemon that it has started. */
   | Message<'run-in-client', { node: string }>
-  /** `prepared` or `start-failed`. `prepare-again` compares the node's mounts afresh. */
+  /**
+   * Prepares the node. `prepared` or `start-failed`. `prepare-again` compares the node's mounts
+   * afresh.
+   */
   | Message<'prepare' | 'prepare-again', { placement: RunnerPlacement }>
   /** Sends START. `start-failed`, or the events of a run up to `ended` or `connection-lost`. */
   | Message<'launch'>
-  /** `probe-failed`, unless the node responds in time. */
+  /** Checks that the node is reachable. `probe-failed`, unless the node responds in time. */
   | Message<'probe', { signal: number; timeoutMs: number }>
   /** Makes the runner kill the command, without waiting for it. */
   | Message<'kill'>
-  /** `fenced`. The timeout limits the wait for a local disk. */
+  /** Fences the run. `fenced`. The timeout limits the wait for a local disk. */
   | Message<'fence', { timeoutMs: number }>
-  /** `closed` or `close-failed`. */
+  /** Closes the run's files. `closed` or `close-failed`. */
   | Message<'close-files'>
   /** Undoes the journal of the last fence. `rolled-back` or `rollback-failed`. */
   | Message<'roll-back'>

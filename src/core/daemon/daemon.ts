@@ -56,10 +56,11 @@ export type DaemonEvent =
   /** All resource locks in the local node's pool. See `needsLocks`. */
   | { readonly type: 'locks-read'; readonly locks: readonly ResourceLock[] }
   /**
-   * `from` is the ID of the claimed sender, or undefined if the source address is not that node's.
+   * A received datagram. `from` is the ID of the claimed sender, or undefined if the source address
+   * is not that node's.
    */
   | { readonly type: 'datagram'; readonly from: number | undefined; readonly bytes: Uint8Array }
-  /** A node that was unreachable can now receive packets. */
+  /** The news that a node that was unreachable can now receive packets. */
   | { readonly type: 'route-opened'; readonly node: number }
   | { readonly type: 'client-opened'; readonly client: number }
   | { readonly type: 'client-closed'; readonly client: number }
@@ -68,7 +69,7 @@ export type DaemonEvent =
       readonly type: 'configured';
       readonly cluster: Cluster;
       readonly policy: DaemonPolicy;
-      /** Default: unchanged. */
+      /** The new authenticator. Default: unchanged. */
       readonly authenticator?: Authenticator;
     };
 

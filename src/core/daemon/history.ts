@@ -18,7 +18,7 @@ export interface History {
   lastPointMs: number;
 }
 
-/** The newest point comes last. A point is NaN if the node was down. */
+/** The points of each quantity, with the newest last. A point is NaN if the node was down. */
 type Series = Readonly<Record<'load' | 'cpus' | 'memory', Float32Array>>;
 
 /** Returns a history without points. */

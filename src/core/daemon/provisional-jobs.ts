@@ -49,7 +49,10 @@ function findProvisionalJob(
   );
 }
 
-/** Ignores the flags that apply only to the wait, which the job's own client does not repeat. */
+/**
+ * Returns a string that is equal for equal resource requests. It ignores the flags that apply only
+ * to the wait, which the job's own client does not repeat.
+ */
 function getResourceKey({ constraints }: Pick<PlacementRequest, 'constraints'>): string {
   const { isExclusive: _, skipsCpuWait: __, ...resources } = toResourceRequest(constraints);
   return JSON.stringify(resources);

@@ -7,7 +7,7 @@ import { formatId, type Job, JOB_ID_PATTERN } from './job.ts';
 export interface AfterContext {
   /** The node that will queue the job. */
   readonly node: string;
-  /** False if the job is handed over to another node. */
+  /** Whether the job stays on the local node, rather than being handed over to another. */
   readonly isLocal: boolean;
   /** The user's jobs, including all that `toAfterQuery` selects. */
   readonly jobs: readonly Job[];

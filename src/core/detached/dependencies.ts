@@ -34,7 +34,10 @@ export function createDependencyCheck(unfinishedJobs: readonly Job[], findJob: J
   };
 }
 
-/** Of several conditions' results, the one that comes first in such a list decides. */
+/**
+ * The orders of precedence for combining the results of several conditions. The result that comes
+ * first in such a list decides.
+ */
 const anyOf = ['yes', 'later', 'never'] as const;
 const allOf = anyOf.toReversed();
 

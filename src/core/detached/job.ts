@@ -22,36 +22,48 @@ export interface Job extends Submission {
   /** Identifies the submitter's sandbox, if it had one (`job-service/sandbox.ts`). */
   readonly sandbox?: string | undefined;
   readonly tasks: Task[];
-  /** Present in the copy of a job that was handed over to another node. */
+  /**
+   * The request to follow the job. Present in the copy of a job that was handed over to another
+   * node.
+   */
   readonly source?: JobServiceRequest<'follow'> | undefined;
   /** When such a copy was last known to be current. */
   readonly copiedMs?: number;
-  /** Not stored, but added to the arrays of a listing. It also counts the tasks that are not listed. */
+  /**
+   * The number of tasks in each state, including those that are not listed. It is not stored, but
+   * added to the arrays of a listing.
+   */
   readonly progress?: Partial<Record<Task['state'], number>> | undefined;
 }
 
 /** A task, with the fields of its current attempt. */
 export interface Task extends Attempt {
-  /** The job's ID. The tasks of an array have the numbers that follow it. */
+  /**
+   * The task's number, which is the job's ID. The tasks of an array have the numbers that follow
+   * it.
+   */
   readonly number: number;
   readonly index?: number | undefined;
   readonly state: 'pending' | 'running' | 'succeeded' | 'failed' | 'canceled';
   readonly earlierAttempts: readonly Attempt[];
   readonly isHeld?: boolean | undefined;
-  /** Set after an attempt was lost or did not start. The counts restart with a rerun. */
+  /**
+   * The state of the retries, set after an attempt was lost or did not start. The counts restart
+   * with a rerun.
+   */
   readonly retry?: Retry | undefined;
   /** The key of the last request that changed the task. */
   readonly changeKey?: string | undefined;
   readonly logBytes?: number | undefined;
   readonly isLogIncomplete?: boolean | undefined;
-  /** Not stored, but added to the pending tasks of a listing. */
+  /** Why the task has not started. Not stored, but added to the pending tasks of a listing. */
   readonly pendingReason?: PendingReason;
   /** Which GPUs a running task holds. Only in a copy, because a local job's daemon knows that. */
   readonly gpuIndexes?: readonly number[] | undefined;
 }
 
 interface Attempt {
-  /** Present until the result is known. */
+  /** The attempt's supervisor process, until the result is known. */
   readonly supervisor?: (Process & { readonly bootId: string }) | undefined;
   readonly client?: Process | undefined;
   /** The node that an exclusive job has been given. */
@@ -64,7 +76,10 @@ interface Attempt {
   readonly disconnectedMs?: number | undefined;
   readonly finishedMs?: number | undefined;
   readonly result?: AttemptResult | undefined;
-  /** While the attempt runs, this is stored only along with other changes. */
+  /**
+   * The attempt's resource usage. While the attempt runs, this is stored only along with other
+   * changes.
+   */
   usage?: { readonly cpuMs: number; readonly peakMemoryBytes: number } | undefined;
   /** Whether the signal before the time limit has been sent. */
   readonly isWarned?: boolean;

@@ -7,7 +7,7 @@ import type { Job, JobFinder, JobTask, PendingReason, Task } from './job.ts';
 
 /** The result of `planSchedule`. */
 export interface Schedule {
-  /** Oldest first. */
+  /** The tasks that compete for nodes, oldest first. */
   readonly candidates: readonly JobTask[];
   /** The tasks that must finish because their dependency cannot be satisfied. */
   readonly unsatisfiable: readonly JobTask[];
@@ -16,11 +16,11 @@ export interface Schedule {
 }
 
 const CANDIDATES_PER_CLASS = 32;
-/** Beyond this many candidates, each further class gets only one. */
+/** The number of candidates beyond which each further class gets only one. */
 const CANDIDATES_MAX = 512;
 
 /**
- * Plans which tasks to start next.
+ * Selects the tasks to start next.
  *
  * @param jobs The unfinished jobs, oldest first.
  * @param sandbox The sandbox in which they would start, as in `Job`.

@@ -4,11 +4,17 @@ import { SIGTERM } from '../wire/frame.ts';
 import type { AttemptResult, Change } from '../wire/job-service.ts';
 import { isTaskFinished, type JobTask, type Task, type TerminationRequest } from './job.ts';
 
-/** With a first delay of 5 s, the delays add up to 21 minutes, which outlasts a node's reboot. */
+/**
+ * How often a task is retried after it has failed to start. With a first delay of 5 s, the delays
+ * add up to 21 minutes, which outlasts a node's reboot.
+ */
 const FAILED_STARTS_MAX = 8;
-/** A lost batch job waits this many times as long, which gives its old processes their grace period. */
+/**
+ * The factor by which a lost batch job waits longer for its retry, which gives its old processes
+ * their grace period.
+ */
 const BATCH_DELAY_FACTOR = 12;
-/** A warning that would be due at once comes this late, so that the job can install its handler. */
+/** The delay of a warning that would be due at once, so that the job can install its handler. */
 const WARNING_DELAY_SECONDS = 30;
 
 /**

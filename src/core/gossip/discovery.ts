@@ -11,11 +11,14 @@ import { type Handshake, LAST_STEP, type Nonce } from '../wire/handshake.ts';
 
 /** The time between two announcements of a daemon. */
 export const ANNOUNCE_INTERVAL_MS = 5000;
-/** A name is protected from other hosts until its node has not been seen for this long. */
+/** How long a name stays protected from other hosts after its node was last seen. */
 export const NAME_PROTECTION_MS = 3 * ANNOUNCE_INTERVAL_MS;
-/** A node is removed when it has not been seen for this long. Until then, users see that it is down. */
+/** How long a node may go unseen before it is removed. Until then, users see that it is down. */
 export const EXPIRY_MS = 3_600_000;
-/** Bounds a daemon's memory, and the broadcasts that every host in the subnet has to process. */
+/**
+ * The most discovered nodes. This bounds a daemon's memory, and the broadcasts that every host in
+ * the subnet has to process.
+ */
 export const DISCOVERED_NODES_MAX = 1024;
 
 /** The state of discovery in one subnet. */

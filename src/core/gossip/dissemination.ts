@@ -35,19 +35,19 @@ import { encodeGpus } from '../wire/gpu-list.ts';
 import type { StateBody } from '../wire/packet.ts';
 import { encodeLoadReport, LOAD_REPORT_BYTES, readNodeId } from '../wire/load-report.ts';
 
-/** The tick interval varies by this fraction, so that nodes do not all send at once. */
+/** The fraction by which the tick interval varies, so that nodes do not all send at once. */
 const JITTER = 0.1;
 /** The minimum time between the previous report and a push. */
 const PUSH_INTERVAL_MS = 50;
 /**
- * Debounces pushes. A finished job is often replaced at once, and a short job finishes quickly; in
- * both cases there is no change to report.
+ * The delay that debounces pushes. A finished job is often replaced at once, and a short job
+ * finishes quickly; in both cases there is no change to report.
  */
 const PUSH_DELAY_MS = 20;
-/** Reserving or releasing this many CPUs triggers a push. */
+/** How many CPUs must be reserved or released to trigger a push. */
 const PUSH_CPUS = 1;
 /**
- * A change in measured load also triggers a push if it reaches all three thresholds: two runnable
+ * The thresholds that a change in measured load must all reach to trigger a push: two runnable
  * processes, a quarter of the CPU count, and a quarter of the load itself. Such a push follows the
  * last report by at least a third of a tick, and is sent only if the daemon has jobs or recent
  * placement requests (`isInUse`).

@@ -12,13 +12,13 @@ export interface HandshakeContext {
   /** The local node's ID. */
   readonly self: number;
   readonly authenticator: Authenticator;
-  /** See `Nonce.runId`. */
+  /** The random number that identifies this run of the daemon (`Nonce.runId`). */
   readonly runId: number;
   /** The time since the daemon started, on a monotonic clock. */
   readonly nowMs: number;
 }
 
-/** A response that takes longer than this is treated as a replay. */
+/** The longest that a response may take. A later one is treated as a replay. */
 const RESPONSE_MS_MAX = 10_000;
 
 /** Returns step 0 of a handshake with the node whose ID is `to`. */

@@ -22,11 +22,11 @@ export const FAN_OUT_MAX = 32;
  * round-robin.
  */
 const FRESHEST_FRACTION = 7 / 8;
-/** A load report is used for placement until it is this many ticks old. */
+/** The age in ticks up to which a load report is used for placement. */
 export const USABLE_TICKS = 3;
 /**
- * `dropTimeoutMs` is chosen so that the chance of mistaking a running node for down is one in
- * FALSE_DROP_ODDS.
+ * The odds against mistaking a running node for down. `dropTimeoutMs` is chosen so that the chance
+ * is one in FALSE_DROP_ODDS.
  */
 const FALSE_DROP_ODDS = 1e6;
 /**

@@ -5,9 +5,9 @@ import { FAN_OUT_MAX, USABLE_TICKS } from './peers.ts';
 import { TICK_MS } from '../state/report-table.ts';
 
 /**
- * Tunnels are used only if there are at most this many peers, for two reasons. Each peer needs its
- * own ssh process. Also, in a larger cluster, each peer sends its report to this daemon so rarely
- * that the peer would not stay eligible for jobs.
+ * The most peers with which tunnels are used. The limit has two reasons. Each peer needs its own
+ * ssh process. Also, in a larger cluster, each peer sends its report to this daemon so rarely that
+ * the peer would not stay eligible for jobs.
  */
 const TUNNEL_PEERS_MAX = USABLE_TICKS * FAN_OUT_MAX;
 
@@ -18,30 +18,33 @@ const TUNNEL_PEERS_MAX = USABLE_TICKS * FAN_OUT_MAX;
  */
 const TUNNEL_WAIT_MS = 3000;
 const BACKOFF_MS_MIN = 10_000;
-/** Retries must become rare, because ssh servers ban clients whose logins fail too often. */
+/**
+ * The longest delay between tunnel attempts. Retries must become rare, because ssh servers ban
+ * clients whose logins fail too often.
+ */
 const BACKOFF_MS_MAX = 300_000;
-/** A peer's tunnel attempts are remembered for at most this many login IDs (see `planTunnels`). */
+/** The most login IDs for which a peer's tunnel attempts are remembered (see `planTunnels`). */
 const LOGIN_IDS_MAX = 64;
 
 /** The reachability of one peer. Times are on the monotonic clock. */
 export interface PeerRoute {
   readonly destination: string;
-  /** A route that has delivered nothing for this long is considered broken. */
+  /** How long a route may deliver nothing before it is considered broken. */
   readonly timeoutMs: number;
   /** When a valid datagram last arrived. */
   lastUdpMs: number;
   /** The address from which that datagram came. */
   lastSource?: string;
   /**
-   * The peer has started the handshake that tests UDP (`handshake.ts`) but has not confirmed
-   * the response, so UDP may work in one direction only.
+   * Whether the peer has started the handshake that tests UDP (`handshake.ts`) but has not
+   * confirmed the response, so UDP may work in one direction only.
    */
   isOneWay: boolean;
   /** When a valid packet last arrived through a tunnel that is still open. */
   lastTunnelMs: number;
   /**
-   * Commands wait until this time for a tunnel to this peer to open. Undefined before the first
-   * attempt.
+   * The time until which commands wait for a tunnel to this peer to open. Undefined before the
+   * first attempt.
    */
   awaitedUntilMs: number | undefined;
   /**

@@ -10,7 +10,7 @@ import { downStates, type NodeState, type NodeStatus } from '../wire/node-status
 export interface GpuRow extends Gpu {
   readonly node: string;
   readonly nodeState: NodeState;
-  /** Such as `h2/gpu3`. */
+  /** The GPU's name, such as `h2/gpu3`. */
   readonly name: string;
   /** The listed jobs that hold the GPU. Those that were submitted from other nodes are unknown. */
   readonly jobs: readonly JobReport[];

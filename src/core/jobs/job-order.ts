@@ -72,7 +72,10 @@ function sortByFairShare<Job extends JobReport>(
   return entries.slice(running.length).toSorted((a, b) => a.held - b.held);
 }
 
-/** Bounds the work per job. Any further arrays count in full toward later positions. */
+/**
+ * The most arrays between whose tasks other jobs are positioned, which bounds the work per job. Any
+ * further arrays count in full toward later positions.
+ */
 const INTERLEAVED_ARRAYS_MAX = 32;
 
 /** Numbers a queue from 1. Other users' jobs start between the tasks of an array. */

@@ -10,7 +10,7 @@ import { completeReport } from './job-state.ts';
 export interface JobRegistry {
   /** Running and pending jobs, by job ID. */
   readonly unfinished: Map<number, RegisteredJob>;
-  /** Oldest first. */
+  /** The recently finished jobs, oldest first. */
   readonly finished: RegisteredJob[];
 }
 
@@ -19,7 +19,9 @@ export const FINISHED_JOBS_MAX = 1000;
 
 interface RegisteredJob {
   readonly job: number;
-  /** Set if the job has taken over the reservation of `job`, so that its ID cannot be derived. */
+  /**
+   * The job's ID, if it cannot be derived because the job has taken over the reservation of `job`.
+   */
   readonly id?: string;
   readonly node: string;
   readonly label: JobLabel;

@@ -10,7 +10,7 @@ import { ageReport, isFinished, jobKey } from './job-state.ts';
 export interface PublishedJobs {
   /** The unfinished jobs of each client, which no other client can change. */
   readonly clients: Map<number, { readonly rows: Map<string, Row>; bytes: number }>;
-  /** In the order of publication. */
+  /** The finished jobs, in the order of publication. */
   readonly finished: Map<string, Row>;
 }
 

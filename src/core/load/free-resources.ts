@@ -20,9 +20,12 @@ import {
 } from '../wire/load-report.ts';
 import type { ResourceRequest } from '../wire/resource-request.ts';
 
-/** This much load from outside the queue is ignored, so that one busy process blocks no job. */
+/** How much load from outside the queue is ignored, so that one busy process blocks no job. */
 const TOLERATED_LOAD = 1;
-/** More than the memory of any GPU, so it outweighs every difference in free memory. */
+/**
+ * The extra cost of sharing a GPU with programs outside dsh. It exceeds the memory of any GPU, so
+ * it outweighs every difference in free memory.
+ */
 const EXTERNAL_USE_PENALTY_BYTES = 2 ** 50;
 
 /** What the local node can still offer. */
@@ -30,7 +33,7 @@ export interface FreeResources {
   /** The CPUs that are neither dedicated to jobs nor busy. */
   cpus: number;
   memoryBytes: number;
-  /** Smallest first, so that large GPUs remain for the jobs that need them. */
+  /** The node's GPUs, smallest first, so that large GPUs remain for the jobs that need them. */
   gpus: readonly LocalGpu[];
   /**
    * The GPUs that are _closed_: they accept no new _fractional jobs_, which are jobs that reserve

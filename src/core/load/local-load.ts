@@ -10,8 +10,8 @@ import {
 } from '../state/reservation-table.ts';
 
 /**
- * If processes are stalled on memory for more than this fraction of the time (PSI `full`), further
- * jobs would only add to the thrashing.
+ * The fraction of the time for which processes may be stalled on memory (PSI `full`) before the
+ * node reports memory pressure. Beyond it, further jobs would only add to the thrashing.
  */
 const MEMORY_PRESSURE_MAX = 0.1;
 

@@ -27,7 +27,7 @@ export interface Locality {
   readonly directory: string | undefined;
   readonly namedPipes: readonly string[];
   readonly runtimeFiles: readonly string[];
-  /** A name like `3 (/tmp/a)`. */
+  /** A descriptor that the command needs and no runner can provide, named like `3 (/tmp/a)`. */
   readonly descriptor: string | undefined;
 }
 
@@ -37,7 +37,9 @@ interface Rule {
   matches(recipe: Recipe, request: Request): boolean;
 }
 
-/** The first reason that matches is the one in the build's summary. */
+/**
+ * The rules for recipe commands. The first reason that matches is the one in the build's summary.
+ */
 const rules: readonly Rule[] = [
   { reason: 'sccache', matches: (_, { historyState }) => historyState === 'sccache' },
   { reason: 'new', matches: (_, { historyState }) => historyState === 'new' },

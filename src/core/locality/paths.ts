@@ -42,14 +42,20 @@ export function isInRunOrDevShm(path: string): boolean {
   return isWithin(path, '/run') || isWithin(path, '/dev/shm');
 }
 
-/** Connections to sockets are forwarded, and database clients take the socket's directory. */
+/**
+ * Returns whether a path is a socket, or a directory of database sockets. Connections to sockets
+ * are forwarded, and database clients take the socket's directory.
+ */
 function isSocketAddress({ target, isSocket, hasDatabaseSocket }: PathFacts): boolean {
   // /dev/shm itself is more likely a destination for files.
   if (target === '/dev/shm') return false;
   return isSocket || hasDatabaseSocket || databaseDirectories.includes(target);
 }
 
-/** A pipe in /proc is a descriptor, such as /dev/fd/63, and is relayed. */
+/**
+ * Returns whether a path is a named pipe. A pipe in /proc is a descriptor, such as /dev/fd/63, and
+ * is relayed.
+ */
 function isNamedPipe({ isPipe, target }: PathFacts): boolean {
   return isPipe && !isWithin(target, '/proc');
 }

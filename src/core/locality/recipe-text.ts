@@ -7,7 +7,7 @@ import { isWithin } from '../text/path.ts';
 /** The text of a recipe command. */
 export interface Recipe {
   readonly argv: readonly string[];
-  /** `NAME=value` entries. */
+  /** The command's environment, as `NAME=value` entries. */
   readonly environment: readonly string[];
   readonly words: readonly Word[];
   /** The contents of its scripts and response files. */
@@ -19,7 +19,9 @@ export interface Recipe {
 /** Captures the value of a `DSH_LOCAL=` that starts a shell word. */
 const localAssignment = /(?<![^\s;|&(){}<>'"`\\])DSH_LOCAL=([^\s;]*)/g;
 const quotedValue = /^(["'])(.*)\1$/;
-/** The options of GCC, Clang, rustc, nvcc and icc. */
+/**
+ * Matches the options with which GCC, Clang, rustc, nvcc and icc tune code for the local hardware.
+ */
 const nativeOption = /(?:arch|tune|cpu|fpu)=native|-xHost/;
 const backgroundOperator = /[^&|<>\\]&(?:[ \t\n)]|$)/;
 const nodeLocalPath = /^\/(?:run|var\/run|var\/lock|sys|proc|dev)(?:\/|$)/;

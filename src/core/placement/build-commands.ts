@@ -11,13 +11,19 @@ import { byCost } from './candidates.ts';
 import type { Candidate } from '../placement-policy.ts';
 import type { Evaluation, Exclusion, DaemonPolicy } from '../state/placement-state.ts';
 
-/** A node with at least this RTT is _distant_. On a busy host, even loopback can show 2 or 3 ms. */
+/** The lowest RTT of a _distant_ node. On a busy host, even loopback can show 2 or 3 ms. */
 const DISTANT_RTT_MS = 4;
-/** A command that takes fewer round trips than this would spend most of its time in transit. */
+/**
+ * The shortest duration, in round trips, of a command that is worth sending to a distant node. A
+ * shorter one would spend most of its time in transit.
+ */
 const ROUND_TRIPS_MIN = 5;
-/** For a longer command, the overhead of running remotely does not matter. */
+/**
+ * The most CPU time of a short command. For a longer command, the overhead of running remotely does
+ * not matter.
+ */
 const SHORT_MS_MAX = 60_000;
-/** Recent work lingers in the load, so a CPU counts as free until it is this busy. */
+/** The load up to which a CPU counts as free, because recent work lingers in the load. */
 const FREE_CPU_LOAD_MAX = 0.75;
 const NODES_TO_WARM_MAX = 8;
 

@@ -6,9 +6,9 @@ import type { Candidate } from '../placement-policy.ts';
 export interface NodeLoad {
   readonly cpus: number;
   readonly load: number;
-  /** Set for the local node. */
+  /** Whether this is the local node. */
   readonly self?: boolean;
-  /** Set for a node that gets no commands until it has warmed up. */
+  /** Whether the node gets no commands until it has warmed up. */
   readonly isCold?: boolean;
 }
 

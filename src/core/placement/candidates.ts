@@ -11,12 +11,12 @@ import { type EvaluationContext, evaluateNode } from './evaluate.ts';
 import type { Evaluation } from '../state/placement-state.ts';
 
 /**
- * In a large cluster, each placement evaluates a new sample of at least this many nodes. The best
- * of a few hundred random nodes is nearly as good as the best of all, and the work does not grow
- * with the cluster.
+ * The minimum size of the new sample of nodes that each placement evaluates in a large cluster. The
+ * best of a few hundred random nodes is nearly as good as the best of all, and the work does not
+ * grow with the cluster.
  */
 const SAMPLE_MIN = 256;
-/** Sampling continues until it has found this many preferred nodes. */
+/** How many preferred nodes sampling must find before it stops. */
 const PREFERRED_MIN = 64;
 /**
  * The step between sampled node indexes. Neighbors in the cluster file are often alike, so the

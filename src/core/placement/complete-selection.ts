@@ -9,7 +9,10 @@ import { GPU_LIST_TIMEOUT_MS } from './deadlines.ts';
 import { recordSelection } from './explain.ts';
 import { recordPlacement } from './responses.ts';
 
-/** A build reacts to a drain, or to the load of other users, at most this much later. */
+/**
+ * How long a client may pass a reservation on to further recipe commands. A build reacts to a
+ * drain, or to the load of other users, at most this much later.
+ */
 const REUSABLE_MS = 3000;
 
 /** Responds to the client, unless the state of the chosen node's GPUs is yet to arrive. */

@@ -41,10 +41,16 @@ function createPolicy(name: string, getLoad: (candidate: Candidate) => number): 
   };
 }
 
-/** These fractions of the run time are small, so that they decide only between about equal nodes. */
+/**
+ * The discounts for each doubling of a node's idle CPUs and free memory. These fractions of the run
+ * time are small, so that they decide only between about equal nodes.
+ */
 const DISCOUNT_PER_CPU_DOUBLING = 0.01;
 const DISCOUNT_PER_MEMORY_DOUBLING = 0.0025;
-/** Packs GPU jobs (best fit), so that a large one finds enough GPUs on another node. */
+/**
+ * The surcharge for each free GPU, as a fraction of the run time. It packs GPU jobs (best fit), so
+ * that a large one finds enough GPUs on another node.
+ */
 const SURCHARGE_PER_FREE_GPU = 0.01;
 const GIBIBYTE = 2 ** 30;
 
@@ -85,7 +91,7 @@ function sumTerms({ time, idle, memory, gpus }: CostTerms): number {
 
 /** The load, in processes, that a cold node counts as having in addition to its own. */
 const COLD_LOAD = 1 / 8;
-/** Likewise for each doubling of the round-trip time beyond that of a fast link. */
+/** The load that is added for each doubling of the round-trip time beyond that of a fast link. */
 const LOAD_PER_RTT_DOUBLING = 1 / 64;
 const DISTANCE_LOAD_MAX = 1 / 8;
 

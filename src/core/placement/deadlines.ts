@@ -9,8 +9,8 @@ import { createEvaluator } from './evaluate.ts';
 import type { Evaluation, NodeSelection } from '../state/placement-state.ts';
 
 /**
- * The daemon first contacts only the cheapest node on the shortlist. That node has this long to
- * reply before the others are probed too. On a LAN, a reply takes under 1 ms.
+ * How long the cheapest node on the shortlist has to reply before the others are probed too. The
+ * daemon first contacts only that node. On a LAN, a reply takes under 1 ms.
  */
 export const HEDGE_DELAY_MS = 4;
 /** How long nodes have to reply. This is ample on any LAN, and too short for users to notice. */

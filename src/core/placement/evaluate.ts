@@ -28,8 +28,8 @@ import {
 import { findRestriction } from './restrictions.ts';
 
 /**
- * If the job would leave less memory free than both of these limits, the node is a _last resort_: it
- * is chosen only if every other eligible node is a last resort too.
+ * The limits on the memory that a job should leave free. If it would leave less than both, the node
+ * is a _last resort_: it is chosen only if every other eligible node is a last resort too.
  */
 const FREE_MEMORY_FRACTION_MIN = 0.05;
 const FREE_BYTES_MIN = 2 ** 30;
@@ -40,13 +40,13 @@ export interface EvaluationContext {
   readonly constraints: JobConstraints;
   /** The names of the remote nodes that are warm. If undefined, all nodes count as warm. */
   readonly warmNodes: ReadonlySet<string> | undefined;
-  /** See `EvaluationRequest`. */
+  /** Whether the request comes from a client of the TCP ports (see `EvaluationRequest`). */
   readonly isClassic: boolean;
   readonly build: BuildActivity | undefined;
   readonly nowMs: number;
   /** The local node's current load report. */
   readonly local: LoadReport;
-  /** By node ID: the resources of jobs that were sent to the node but are not in its report yet. */
+  /** The resources of jobs that were sent to a node but are not in its report yet, by node ID. */
   readonly virtualLoad: ReadonlyMap<number, VirtualLoadSum>;
   /**
    * The nodes that the client's remote shell (normally ssh) could not reach, by node ID. Each is
@@ -159,8 +159,8 @@ export function describeExclusion(
 }
 
 /**
- * Like `describeExclusion`, but omits details such as "last seen 5s ago", so that the text can
- * apply to a group of nodes.
+ * Describes why a node is excluded or a last resort. Unlike `describeExclusion`, it omits details
+ * such as "last seen 5s ago", so that the text can apply to a group of nodes.
  */
 export function summarizeExclusion(
   exclusion: Exclusion | undefined,
@@ -182,7 +182,10 @@ export function findUserExclusion(
   return only.length > 0 && !only.includes(name) ? 'not-named' : undefined;
 }
 
-/** Also drops the outdated ones, of which a stream of short jobs leaves hundreds between two ticks. */
+/**
+ * Sums the virtual loads by node ID. It also drops the outdated ones, of which a stream of short
+ * jobs leaves hundreds between two ticks.
+ */
 function sumVirtualLoads(state: DaemonState, nowMs: number): Map<number, VirtualLoadSum> {
   const sums = new Map<number, VirtualLoadSum>();
   for (const [key, { node, cpus, memoryBytes, untilMs, releasedMs }] of state.virtualLoads) {

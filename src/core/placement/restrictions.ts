@@ -25,7 +25,7 @@ export function findRestriction(
   return cannotMount ? 'cannot-mount' : undefined;
 }
 
-/** Either the local cluster file or the node's own can make a node submit-only. */
+/** Returns whether a node is submit-only, according to either the local cluster file or its own. */
 function isSubmitOnly({ roster, selfIndex, table }: DaemonState, nodeIndex: number): boolean {
   if (roster.nodes[nodeIndex]!.isSubmitOnly) return true;
   return nodeIndex !== selfIndex && readIsSubmitOnly(table.reports, nodeIndex * LOAD_REPORT_BYTES);

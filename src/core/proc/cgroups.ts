@@ -133,9 +133,9 @@ export interface MemoryGroup {
 
 interface MemoryUsage {
   readonly limitBytes: number;
-  /** Excludes the inactive page cache, which the kernel reclaims first. */
+  /** The memory in use, excluding the inactive page cache, which the kernel reclaims first. */
   readonly usedBytes: number;
-  /** From 0 to 1, as `parsePressure` returns it. */
+  /** The group's memory pressure from 0 to 1, as `parsePressure` returns it. */
   readonly pressure: number;
 }
 

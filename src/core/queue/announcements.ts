@@ -17,8 +17,8 @@ import {
 } from '../wire/resource-request.ts';
 
 /**
- * In a large cluster, the pending requests of each _job class_ (jobs with the same client and
- * constraints) go to this many suitable nodes per tick. Half are the cheapest, and half are random.
+ * How many suitable nodes per tick get the pending requests of each _job class_ (jobs with the same
+ * client and constraints) in a large cluster. Half are the cheapest, and half are random.
  */
 const SAMPLED_NODES_MAX = 32;
 /**

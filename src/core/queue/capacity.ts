@@ -31,7 +31,7 @@ import {
 import { getLender, type ResourceRequest, toResourceRequest } from '../wire/resource-request.ts';
 import type { PendingJob } from '../state/queue-state.ts';
 
-/** A daemon that has just started knows the cluster's GPUs after this many ticks. */
+/** How many ticks a daemon that has just started needs to learn of the cluster's GPUs. */
 const GPU_DISCOVERY_TICKS = 3;
 
 /** Returns whether a node is reachable, accepts jobs, and has the capacity for the request. */
@@ -77,7 +77,10 @@ export function checkSatisfiable(context: Context, request: PlacementRequest): R
   return { ok: false, reason: explainUnsatisfiable(state, constraints, large) };
 }
 
-/** @param large The nodes that would be large enough, but cannot take the job. */
+/**
+ * Returns the error message for a request that no usable node could satisfy.
+ * @param large The nodes that would be large enough, but cannot take the job.
+ */
 function explainUnsatisfiable(
   state: DaemonState,
   constraints: JobConstraints,
@@ -135,17 +138,20 @@ function hasCapacity(state: DaemonState, nodeIndex: number, resources: ResourceR
 }
 
 /**
- * A _job class_ consists of all pending jobs with the same client and constraints. This type holds
- * what those jobs have in common. Thousands of jobs may be pending, but they fall into few classes.
+ * What the jobs of one _job class_ have in common. A class consists of all pending jobs with the
+ * same client and constraints. Thousands of jobs may be pending, but they fall into few classes.
  */
 export interface JobClass {
   /** The nodes that could run these jobs, cheapest first. */
   readonly nodeIndexes: readonly number[];
-  /** For the pending reason: where GPUs are free, or which foreign jobs are in the way. */
+  /**
+   * The part of the pending reason that says where GPUs are free, or which foreign jobs are in the
+   * way.
+   */
   readonly availability: string;
   /**
-   * Set only for single-GPU jobs. Among the shared GPUs that are large enough for the job, the
-   * _emptiest_ has the least reserved memory. This is the index of that GPU's node.
+   * The index of the node with the _emptiest_ GPU: the one with the least reserved memory among the
+   * shared GPUs that are large enough for the job. Set only for single-GPU jobs.
    */
   readonly emptiestGpuNodeIndex?: number | undefined;
 }

@@ -19,9 +19,8 @@ import { toResourceRequest } from '../wire/resource-request.ts';
 import type { PendingJob } from '../state/queue-state.ts';
 
 /**
- * For this long after startup, the daemon trusts what clients say about how long their jobs have
- * already waited. That is long enough, because agents notice within a second that the daemon has
- * restarted.
+ * How long after startup the daemon trusts what clients say about how long their jobs have already
+ * waited. That is long enough, because agents notice within a second that the daemon has restarted.
  */
 const RECOVERY_MS = 10_000;
 

@@ -36,7 +36,7 @@ function placeOfferedJobs(context: Context): void {
   }
 }
 
-/** Returns whether there were any new offers. */
+/** Makes and sends the local node's new offers, and returns whether there were any. */
 function sendOffers(context: Context): boolean {
   const { state } = context;
   const offers = makeOffers(context);

@@ -45,12 +45,13 @@ export interface Measurement extends MemoryCapacity {
   /** CPUs that jobs may use. Fractional under a cgroup quota. */
   readonly cpus: number;
   /**
-   * A local user has drained the node temporarily, with a drain file (`../../installation/drain-file.ts`).
+   * Whether a local user has drained the node temporarily, with a drain file
+   * (`../../installation/drain-file.ts`).
    */
   readonly isDrained?: boolean;
   /** The result of the last mount probe. Default: `unknown`. */
   readonly mountSupport?: MountSupport;
-  /** Absent if the node has no GPUs. */
+  /** The node's GPUs. Absent if it has none. */
   readonly gpus?: readonly LocalGpu[];
 }
 
@@ -66,7 +67,10 @@ export interface PlacedJob extends Allocation {
   readonly account: number | undefined;
   /** The job's GPUs, or its CPUs if it has none. */
   readonly held: number;
-  /** Set until the detached job with this label takes the placement over (`../daemon/provisional-jobs.ts`). */
+  /**
+   * The placement and its request, until the detached job with this label takes the placement over
+   * (`../daemon/provisional-jobs.ts`).
+   */
   readonly provisional:
     | {
         readonly label: JobLabel;
@@ -99,8 +103,8 @@ export interface Client {
   /** IDs of the client's placed and pending jobs. */
   readonly jobs: Set<number>;
   /**
-   * When a queued job is placed but fails to start, the time at which it entered the queue is saved
-   * here. The client's retry inherits that time, and so keeps its position in the queue.
+   * The times at which queued jobs entered the queue, for those that were placed but failed to
+   * start. The client's retry inherits that time, and so keeps its position in the queue.
    */
   readonly retainedQueueTimes: number[];
   /** The backoffs for the nodes that this client could not reach, by node ID. */
@@ -197,8 +201,8 @@ export interface DaemonState
   /** The order in which peers get this daemon's gossip. */
   rotation: PeerRotation;
   /**
-   * Some of the reports that are relayed to peers are picked round-robin. This is the index of the
-   * node that was picked last.
+   * The index of the node that the round-robin picked last. Some of the reports that are relayed to
+   * peers are picked that way.
    */
   relayCursor: number;
   /**
@@ -236,15 +240,18 @@ export interface DaemonOptions {
    * was set back since the previous start, because the epoch must increase even then.
    */
   readonly clockMs?: number;
-  /** Job IDs start after this one. Default: 0. */
+  /** The ID after which job IDs start. Default: 0. */
   readonly lastJobId?: number;
   readonly cluster: Cluster;
   readonly policy: DaemonPolicy;
-  /** A node's load report is dropped after this many ticks without a newer one (`--max-loops`). */
+  /**
+   * The number of ticks after which a node's load report is dropped if no newer one has arrived
+   * (`--max-loops`).
+   */
   readonly dropAfterTicks: number;
   readonly measurement: Measurement;
   readonly version: VersionNumber;
-  /** Default: packets are not authenticated. */
+  /** The authenticator of packets. By default, they are not authenticated. */
   readonly authenticator?: Authenticator;
   /**
    * Returns whether dshd reaches a node, given by its ID, over UDP, over ssh or not at all. For

@@ -18,8 +18,9 @@ export interface EvaluationRequest {
   readonly warmNodes?: readonly string[] | undefined;
   readonly profile?: BuildProfile | undefined;
   /**
-   * Set for the clients of the TCP ports. They forward no files, so every round-trip time counts as
-   * 0, and they expect the ranking of the original dsh (`DaemonPolicy.classicCost`).
+   * Whether the client uses one of the TCP ports. Such clients forward no files, so every
+   * round-trip time counts as 0, and they expect the ranking of the original dsh
+   * (`DaemonPolicy.classicCost`).
    */
   readonly isClassic?: boolean;
 }
@@ -64,9 +65,11 @@ export interface NodeSelection {
   timeoutMs: number;
   deadlineMs: number;
   reservation: SelectionReservation | undefined;
-  /** The reservation has already moved to another node once, so the next choice is final. */
+  /**
+   * Whether the reservation has already moved to another node once, so the next choice is final.
+   */
   hasMoved: boolean;
-  /** The node is chosen, and only the state of its GPUs is still awaited. */
+  /** Whether the node is chosen, and only the state of its GPUs is still awaited. */
   isAwaitingGpus?: true;
   /** Why the node was chosen, if the replies do not show that. */
   reason?: string;
@@ -90,7 +93,10 @@ export interface VirtualLoad extends JobResources {
   /** The node ID. */
   readonly node: number;
   readonly untilMs: number;
-  /** Set for a job that has finished. Its load is subtracted instead, from the reports that arrive before this time. */
+  /**
+   * The time up to which reports may still include a job that has finished. If it is set, the job's
+   * load is subtracted instead, from the reports that arrive before this time.
+   */
   readonly releasedMs?: number;
 }
 
@@ -98,13 +104,13 @@ export interface VirtualLoad extends JobResources {
 export interface Evaluation {
   readonly nodeIndex: number;
   readonly node: Candidate;
-  /** Infinity if the node cannot be chosen. */
+  /** The cost of running the job on the node, or Infinity if the node cannot be chosen. */
   readonly cost: number;
   /** Why the node cannot be chosen. */
   readonly exclusion: Exclusion | undefined;
   /**
-   * If set, the node is a _last resort_ for this reason. It is then chosen only if every other
-   * eligible node is a last resort too.
+   * Why the node is a _last resort_, if it is one. It is then chosen only if every other eligible
+   * node is a last resort too.
    */
   readonly lastResort: LastResort | undefined;
 }

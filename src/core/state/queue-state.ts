@@ -5,13 +5,13 @@ import type { PendingRequest, ResourceRequest } from '../wire/resource-request.t
 
 /** The local node's queue: the jobs that are waiting for its resources, from all dispatchers. */
 export interface Queue {
-  /** Oldest first. */
+  /** The pending requests, oldest first. */
   entries: readonly QueueEntry[];
   /** Offers that have been neither accepted nor declined. */
   offers: readonly Offer[];
   /**
-   * Maps the node ID of each dispatcher that let an offer expire to a time. Until that time, the
-   * dispatcher's jobs go to the back of the queue.
+   * The time until which a dispatcher's jobs go to the back of the queue, by the node ID of each
+   * dispatcher that let an offer expire.
    */
   readonly demotedUntilMs: Map<number, number>;
 }
@@ -33,9 +33,9 @@ export interface QueueEntry extends PendingRequest {
 export interface Account<Job> {
   /** The GPUs or CPUs that the account's placed jobs hold. */
   held: number;
-  /** Since when the account has waited for its turn. */
+  /** The time since which the account has waited for its turn. */
   turnMs: number;
-  /** Oldest first. */
+  /** The account's pending jobs, oldest first. */
   readonly jobs: Job[];
 }
 
@@ -55,9 +55,15 @@ export interface PendingJob {
   readonly classKey: string;
   readonly job: number;
   readonly account: number;
-  /** Orders the jobs of one account. For a detached job, the client supplies this time. */
+  /**
+   * When the job was submitted, which orders the jobs of one account. For a detached job, the
+   * client supplies this time.
+   */
   readonly submittedMs: number;
-  /** `sinceMs`, or when a job of the same account last finished, if that is later. */
+  /**
+   * When the job began to wait for its turn: `sinceMs`, or when a job of the same account last
+   * finished, if that is later.
+   */
   turnMs: number;
   readonly sinceMs: number;
   readonly untilMs: number;
@@ -83,7 +89,10 @@ export interface PendingJob {
 export interface Announcement {
   /** The nonce of the PROBE that has followed the list, if any. */
   probeNonce?: number;
-  /** The node has replied to that probe, so it has made all the offers that it can make for now. */
+  /**
+   * Whether the node has replied to that probe, so it has made all the offers that it can make for
+   * now.
+   */
   isAnswered: boolean;
 }
 

@@ -22,8 +22,8 @@
 import type { PacketHeader, RefusalKind } from '../wire/packet.ts';
 
 /**
- * A new epoch requires a challenge if the sender's clock differs from the local clock by more than
- * this.
+ * The most that a sender's clock may differ from the local clock before a new epoch requires a
+ * challenge.
  *
  * An attacker can replay packets that are younger than this to a daemon that has just started;
  * older ones are refused. Challenging every epoch would double a large cluster's traffic for

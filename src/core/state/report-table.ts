@@ -32,7 +32,7 @@ export interface ReportTable {
    * -Infinity if there was none. Retained for dropped nodes.
    */
   readonly measuredMs: Float64Array;
-  /** 1 if the node is currently in the table, 0 if it was dropped or never seen. */
+  /** Whether each node is currently in the table: 1 if so, 0 if it was dropped or never seen. */
   readonly known: Uint8Array;
   /**
    * The dsh version that each node announced, or NO_VERSION if no STATE packet has come directly

@@ -15,12 +15,15 @@ import type { ResourceLock } from './resource-locks.ts';
 import type { Allocation } from '../wire/allocation.ts';
 
 /**
- * Measured free memory is assumed to catch up with a new job's reservation exponentially, with this
- * time constant.
+ * The time constant with which measured free memory is assumed to catch up exponentially with a new
+ * job's reservation.
  */
 const MEMORY_TAU_MS = 5000;
 const ENTRIES_MAX = 65_536;
-/** Just under the idle sampling interval, so that locks are read at least once a second. */
+/**
+ * How long a reading of the locks stays valid. This is just under the idle sampling interval, so
+ * that locks are read at least once a second.
+ */
 const LOCKS_TTL_MS = 950;
 
 /**
@@ -36,14 +39,14 @@ export interface Reservation extends Allocation {
 /** A reservation and the progress of its job. */
 export interface ReservationEntry extends Reservation {
   readonly reservedMs: number;
-  /** Undefined until the job starts. */
+  /** When the job started, or undefined until then. */
   startedMs: number | undefined;
   isFinished: boolean;
 }
 
 /** The reservations on the local node, with running totals. */
 export interface ReservationTable extends LoadCorrection {
-  /** By the dispatcher's node ID, then by job ID. */
+  /** The reservations, by the dispatcher's node ID and then by job ID. */
   readonly jobs: Map<number, Map<number, ReservationEntry>>;
   /** The number of entries in `jobs`. */
   liveJobCount: number;
@@ -62,11 +65,11 @@ export interface ReservationTable extends LoadCorrection {
   /** CPUs that are dedicated to the jobs in `foreignLocks`. */
   foreignCpus: number;
   locksReadMs: number;
-  /** The locks must be read again before the node makes another offer. */
+  /** Whether the locks must be read again before the node makes another offer. */
   hasStaleLocks: boolean;
   /**
-   * Counts down from 0 to assign IDs to placeholder entries, which represent jobs whose RESERVE
-   * packet was lost (`../load/reconcile.ts`).
+   * The last ID of a placeholder entry, counting down from 0. Placeholders represent jobs whose
+   * RESERVE packet was lost (`../load/reconcile.ts`).
    */
   lastPlaceholderId: number;
 }

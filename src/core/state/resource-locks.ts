@@ -27,8 +27,9 @@ export interface ResourceLock {
 }
 
 /**
- * Reports and reservations round memory sizes down by up to 1 in 1024. With this margin, the kernel
- * never refuses memory that the node's daemon has counted as free.
+ * The factor by which the locks together may exceed a node's memory. Reports and reservations round
+ * memory sizes down by up to 1 in 1024. With this margin, the kernel never refuses memory that the
+ * node's daemon has counted as free.
  */
 const MEMORY_MARGIN = 1 + 1 / 256;
 
@@ -51,7 +52,7 @@ export function formatResourceLock(
 /** The most locks that a daemon counts, because any user can advertise any number of them. */
 export const LOCKS_MAX = 4096;
 
-/** `@dsh-job/POOL/ID/CPUS/MIB/UID/PID/SINCE`, where SINCE is in seconds since boot. */
+/** Matches `@dsh-job/POOL/ID/CPUS/MIB/UID/PID/SINCE`, where SINCE is in seconds since boot. */
 const lockPattern = new RegExp(
   String.raw` @${RESOURCE_LOCK_PREFIX}([\w.-]{1,32})/(\d{1,10})/(\d{1,4}(?:\.\d{1,3})?)/(\d{1,9})/(\d{1,10})/\d{1,7}/(\d{1,10})$`,
   'gm',

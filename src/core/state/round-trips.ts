@@ -42,14 +42,23 @@ interface WindowedMinimum {
   previousMs: number;
 }
 
-/** Longer samples come from a stalled or restarted daemon. */
+/** The longest valid sample. Longer ones come from a stalled or restarted daemon. */
 const RTT_MS_MAX = 2000;
-/** A sample counts for one or two periods, so the estimate follows a slower link within 12 s. */
+/**
+ * The length of a period of `WindowedMinimum`. A sample counts for one or two periods, so the
+ * estimate follows a slower link within 12 s.
+ */
 const PERIOD_MS = 4 * TICK_MS;
-/** An older timestamp is not echoed, because the two clocks may have drifted apart since. */
+/**
+ * The maximum age of an echoed timestamp. An older one is not echoed, because the two clocks may
+ * have drifted apart since.
+ */
 const ECHO_AGE_MS_MAX = 3 * TICK_MS;
 
-/** The estimate is verified when it rises by this factor. Probing stops once the link proves fast. */
+/**
+ * The factor by which the estimate must rise to be verified. Probing stops once the link proves
+ * fast.
+ */
 const VERIFIED_RISE = 1.5;
 const VERIFICATION_PROBES = 16;
 

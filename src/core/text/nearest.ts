@@ -1,6 +1,6 @@
 /** Finds "did you mean" suggestions for mistyped names. */
 
-/** The input must be this long to match as a prefix. A shorter one would match too many names. */
+/** The shortest input that can match as a prefix. A shorter one would match too many names. */
 const PREFIX_LENGTH_MIN = 3;
 const EDITS_MAX = 3;
 

@@ -12,7 +12,7 @@ export function formatDuration(ms: number): string {
   return prettyMilliseconds(Math.max(0, ms), options).replace(' ', '');
 }
 
-/** Like `formatDuration`, for a number of seconds. */
+/** Formats a number of seconds as `formatDuration` does. */
 export function formatSeconds(seconds: number): string {
   return formatDuration(seconds * 1000);
 }

@@ -9,16 +9,18 @@ import { cleanText } from './clean-text.ts';
 /** A table column: its heading, and how to render a row's cell. */
 export interface TextColumn<Row> {
   readonly title: string;
-  /** Numbers are right-aligned, and text is left-aligned. */
+  /** Whether the cells are numbers, which are right-aligned. Text is left-aligned. */
   readonly isNumber?: boolean;
   readonly text: (row: Row) => string;
   readonly color?: (row: Row) => Color | undefined;
   /**
-   * If the table is too wide, the columns with the highest `dropPriority` are dropped first. A
-   * column without a `dropPriority` is never dropped.
+   * The order in which columns are dropped if the table is too wide, highest first. A column
+   * without a `dropPriority` is never dropped.
    */
   readonly dropPriority?: number;
-  /** For the last column: other columns are dropped before it is truncated below this width. */
+  /**
+   * The minimum width of the last column. Other columns are dropped before it is truncated further.
+   */
   readonly widthMin?: number;
 }
 
@@ -66,7 +68,7 @@ export function formatTable<Row>(
 }
 
 const GAP_WIDTH = 2;
-/** A narrower last column would be useless. */
+/** The default minimum width of the last column. A narrower one would be useless. */
 const LAST_COLUMN_WIDTH_MIN = 8;
 
 interface FilledColumn {

@@ -24,7 +24,7 @@ export type LockGrant = Infer<typeof lockGrantSchema>;
 /** The JSON representation of a `LockGrant`. */
 export const lockGrantSchema = v.object({
   id: unsigned,
-  /** See `poolOf` in `../cluster/cluster.ts`. */
+  /** The name of the node's pool (see `poolOf` in `../cluster/cluster.ts`). */
   pool: v.string(),
   /** The node's capacity, or 0 if the job need not check it. */
   totalCpus: nonNegative,

@@ -8,7 +8,7 @@ export interface ByteReader {
   u8(): number;
   u16(): number;
   u32(): number;
-  /** Enough for milliseconds since 1970 until the year 10889. */
+  /** Reads a 48-bit integer, which is enough for milliseconds since 1970 until the year 10889. */
   u48(): number;
   bytes(length: number): Uint8Array;
   /** Returns true if input remains and no read has failed. */

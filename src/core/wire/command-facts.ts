@@ -17,7 +17,7 @@ export const pathFields = {
   target: { tag: 4, type: 'text', default: '' },
   isPipe: { tag: 5, type: 'flag' },
   isSocket: { tag: 6, type: 'flag' },
-  /** The path is a directory that holds a socket of PostgreSQL. */
+  /** Whether the path is a directory that holds a socket of PostgreSQL. */
   hasDatabaseSocket: { tag: 7, type: 'flag' },
 } as const satisfies FieldTable;
 
@@ -30,16 +30,18 @@ export const pathSources = { argument: 0, program: 1, word: 2, jobserver: 3 } as
 /** An inherited descriptor above 2. */
 export const descriptorFields = {
   number: { tag: 1, type: 'number', default: 0 },
-  /** Its link in /proc/self/fd. */
+  /** The target of the descriptor's link in /proc/self/fd. */
   target: { tag: 2, type: 'text', default: '' },
-  /** A remote command gets only a placeholder, on which every operation fails. */
+  /** Whether a remote command gets only a placeholder, on which every operation fails. */
   isPlaceholder: { tag: 3, type: 'flag' },
-  /** A remote command does not get it at all, because it is detached or has too many. */
+  /**
+   * Whether the descriptor is withheld from a remote command, which is detached or has too many.
+   */
   isOmitted: { tag: 4, type: 'flag' },
   isTwoWayPipe: { tag: 5, type: 'flag' },
-  /** A regular file that is open for writing, and not for appending. */
+  /** Whether it is a regular file that is open for writing, and not for appending. */
   isWritableFile: { tag: 6, type: 'flag' },
-  /** Opened with O_PATH. */
+  /** Whether it was opened with O_PATH. */
   isPathOnly: { tag: 7, type: 'flag' },
   holdsLock: { tag: 8, type: 'flag' },
 } as const satisfies FieldTable;
@@ -50,7 +52,7 @@ export const wordRoles = {
   prefix: 1,
   program: 2,
   argument: 3,
-  /** The word follows `>`. */
+  /** A word that follows `>`. */
   redirected: 4,
   /** A program that changes the user or the root directory, such as sudo. */
   isolator: 5,

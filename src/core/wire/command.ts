@@ -13,7 +13,7 @@ import {
 } from './field-list.ts';
 import { concatChunks } from './frame-codec.ts';
 
-/** Added to a nice value, so that it is not negative. */
+/** The offset that is added to a nice value, so that it is not negative. */
 export const NICE_OFFSET = 20;
 const UINT32_MAX = 2 ** 32 - 1;
 
@@ -28,15 +28,18 @@ const windowSize: RecordLayout = {
   members: { rows: 2, columns: 2, widthPixels: 2, heightPixels: 2 },
 };
 
-/** `mode` holds the permission bits, and `flags` the access mode and O_APPEND. */
+/**
+ * The status of a regular file on stdin. `mode` holds the permission bits, and `flags` the access
+ * mode and O_APPEND.
+ */
 const inputFileStatus: RecordLayout = {
   name: 'inputFileStatus',
   members: { offset: 8, inode: 8, mtimeSeconds: 8, mtimeNanoseconds: 4, mode: 2, flags: 2 },
 };
 
 /**
- * `kind` and `directions` are defined in `native/common/frame.h`. `origin` is the original of a
- * duplicate, or the minor number of a device.
+ * An inherited descriptor. `kind` and `directions` are defined in `native/common/frame.h`. `origin`
+ * is the original of a duplicate, or the minor number of a device.
  */
 const inherited: RecordLayout = {
   name: 'inherited',
@@ -49,7 +52,7 @@ const inherited: RecordLayout = {
  */
 export const commandFields = {
   arguments: { tag: 1, type: 'string', isRepeated: true },
-  /** `NAME=value`. */
+  /** The command's environment, as `NAME=value` entries. */
   environment: { tag: 2, type: 'string', isRepeated: true },
   directory: { tag: 3, type: 'string' },
   umask: { tag: 4, type: 'number', max: 0o777, default: 0o022 },
@@ -61,7 +64,10 @@ export const commandFields = {
   /** The client's descriptors that are closed. */
   closed: { tag: 8, type: 'number', max: 0b111, default: 0 },
   window: { tag: 9, type: windowSize },
-  /** termios: c_iflag, c_oflag, c_cflag, c_lflag (4 bytes each), c_line, and 32 bytes of c_cc. */
+  /**
+   * The terminal's termios settings: c_iflag, c_oflag, c_cflag, c_lflag (4 bytes each), c_line, and
+   * 32 bytes of c_cc.
+   */
   modes: { tag: 10, type: 'bytes' },
   /** The time limit, or 0 for none. */
   timeoutMs: { tag: 11, type: 'number', default: 0 },
@@ -100,20 +106,23 @@ export const commandFields = {
   namespacePid: { tag: 21, type: 'number', default: 0 },
   /** The GPU locks to acquire (see `formatGpuLock`). */
   gpus: { tag: 22, type: 'text', isRepeated: true },
-  /** `NAME=value`. Replaces the caller's environment variable of the same name. */
+  /** The `NAME=value` entries that replace the caller's environment variables of the same names. */
   environmentOverrides: { tag: 23, type: 'string', isRepeated: true },
   /** The memory limit in bytes for the command and its children together. */
   memoryLimit: { tag: 25, type: 'number', default: 0 },
   /**
-   * If set, no program runs. Instead, the runner reports on a directory, so that the agent can tell
-   * whether both nodes share it (`native/runner/launch/directory-check.h`).
+   * Whether the runner reports on a directory instead of running a program, so that the agent can
+   * tell whether both nodes share it (`native/runner/launch/directory-check.h`).
    */
   isDirectoryCheck: { tag: 26, type: 'flag' },
-  /** Set after `2>&1`. Does not apply if stdout or stderr is a terminal, closed or /dev/null. */
+  /**
+   * Whether stderr is merged into stdout, as after `2>&1`. Does not apply if stdout or stderr is a
+   * terminal, closed or /dev/null.
+   */
   hasMergedOutput: { tag: 28, type: 'flag' },
   /** The minimum nice value, from 0 to 19. If absent, the remote node decides. */
   minNice: { tag: 29, type: 'number', max: 19 },
-  /** Present if stdin is a regular file. */
+  /** The status of stdin, if it is a regular file. */
   inputFile: { tag: 30, type: inputFileStatus },
   /** The path of that file, if it means the same on the remote node. */
   inputPath: { tag: 31, type: 'string' },
@@ -130,13 +139,19 @@ export const commandFields = {
    * command depends on. The command waits on the node until the kernel has processed those.
    */
   syncPoint: { tag: 36, type: 'number', max: UINT32_MAX, default: 0 },
-  /** Set for `--no-mount` and `--sync` (`native/runner/command/node-login.h`). */
+  /**
+   * Whether the command runs as in a login on the node, for `--no-mount` and `--sync`
+   * (`native/runner/command/node-login.h`).
+   */
   usesNodeLogin: { tag: 37, type: 'flag' },
   /** Set if the command's socket calls go to the syscall broker (`sockets.ts`). */
   forwardsSockets: { tag: 38, type: 'flag' },
   /** Set if the broker must tell the file server before the command's first TCP connection. */
   reportsConnections: { tag: 44, type: 'flag' },
-  /** The runner is the client's child. Placeholders and null devices are inherited from it instead. */
+  /**
+   * Whether the runner is the client's child. Placeholders and null devices are then inherited from
+   * the client instead.
+   */
   isLocal: { tag: 43, type: 'flag' },
   /** The descriptors above 2, after stdin if that is a pipe or a stream socket. */
   inherited: { tag: 39, type: inherited, isRepeated: true },
@@ -146,9 +161,11 @@ export const commandFields = {
   graceMs: { tag: 41, type: 'number', max: UINT32_MAX, default: DEFAULT_GRACE_MS },
   /** With file forwarding, the outputs that are redirected to a file. */
   redirected: { tag: 42, type: 'number', max: 0b111, default: 0 },
-  /** With file forwarding, keeps the temporary files of the command's compilers on the node. */
+  /**
+   * Whether the temporary files of the command's compilers stay on the node, with file forwarding.
+   */
   hasCompilerDirectory: { tag: 45, type: 'flag' },
-  /** Stdin is an empty pipe without a writer, as under `make -j`, so it needs no relay. */
+  /** Whether stdin is an empty pipe without a writer, as under `make -j`, so it needs no relay. */
   hasInputEnded: { tag: 46, type: 'flag' },
   /** The lock files of the storage that the command uses (`src/installation/node-storage.ts`). */
   storageLocks: { tag: 47, type: 'text', isRepeated: true },
@@ -174,7 +191,7 @@ const decodeTextFields = createFieldDecoder({
 
 interface CommandText {
   readonly argv: readonly string[];
-  /** `NAME=value` entries. */
+  /** The command's environment, as `NAME=value` entries. */
   readonly environment: readonly string[];
   readonly directory: string;
 }

@@ -100,7 +100,10 @@ export function parseParent(id = ''): QueueOptions['parent'] {
   return cpus <= CPUS_MAX ? { id, cpus, depth: Number(depth) } : undefined;
 }
 
-/** CPUs are requested in thousandths. They are added up as such, because 10 times 0.1 must make 1. */
+/**
+ * The scale of CPU requests, which are in thousandths. They are added up as such, because 10 times
+ * 0.1 must make 1.
+ */
 export const MILLICPUS_PER_CPU = 1000;
 
 /** Converts CPUs to a whole number of thousandths. */
@@ -113,7 +116,7 @@ export function addCpus(a: number, b: number): number {
   return (toMillicpus(a) + toMillicpus(b)) / MILLICPUS_PER_CPU;
 }
 
-/** One CPU on any node. Used to rank nodes when there is no particular job. */
+/** The constraints for one CPU on any node. Used to rank nodes when there is no particular job. */
 export const defaultConstraints: JobConstraints = {
   only: [],
   exclude: [],
@@ -121,7 +124,7 @@ export const defaultConstraints: JobConstraints = {
   memoryBytes: 0,
 };
 
-/** The same for the clients of TCP ports 8181 and 8282, which mount nothing. */
+/** The default constraints for the clients of TCP ports 8181 and 8282, which mount nothing. */
 export const classicConstraints: JobConstraints = { ...defaultConstraints, mount: 'optional' };
 
 /** The maximum length of the user name in a job's label. Longer values are truncated. */

@@ -41,8 +41,8 @@ export function decodeControlRequest(line: string): DecodedRequest {
 export type ControlRequest =
   | Infer<typeof requestSchema>
   /**
-   * Internal: dshd creates this request when someone asks for the best node on TCP port 8282. The
-   * control socket does not accept it.
+   * An internal request, which dshd creates when someone asks for the best node on TCP port 8282.
+   * The control socket does not accept it.
    */
   | { readonly op: 'best'; readonly id: number; readonly constraints: JobConstraints };
 
@@ -57,7 +57,7 @@ const id = unsigned;
 const job = unsigned;
 const objectWithId = v.object({ id });
 
-/** Linux process IDs go up to 2^22. */
+/** A process ID. On Linux, they go up to 2^22. */
 const pid = ignoreIfInvalid(v.pipe(unsigned, v.minValue(1), v.maxValue(2 ** 22)));
 
 const labelSchema = v.object({
@@ -79,7 +79,10 @@ const labelSchema = v.object({
   isInternal: ignoreIfInvalid(v.boolean()),
 });
 
-/** Rejects arrays explicitly, because `v.object` accepts one as an object without fields. */
+/**
+ * A job's optional label. Arrays are rejected explicitly, because `v.object` accepts one as an
+ * object without fields.
+ */
 const label = ignoreIfInvalid(
   v.pipe(
     v.unknown(),
@@ -106,19 +109,28 @@ const publishedJob = v.object({
   outcome: v.optional(displayText(LABEL_OUTCOME_MAX)),
 });
 
-/** The variants are tried in order, so the requests that every job makes come first. */
+/**
+ * The schema of a request on the control socket. The variants are tried in order, so the requests
+ * that every job makes come first.
+ */
 const requestSchema = v.variant('op', [
   v.object({
     op: v.literal('place'),
     id,
     constraints: v.pipe(constraintsSchema, v.transform(dropInapplicableFractionalFlag)),
     label,
-    /** The next ordinary request with the same `label.user` and `label.detached` takes the job over. */
+    /**
+     * Whether the next ordinary request with the same `label.user` and `label.detached` takes the
+     * job over.
+     */
     isProvisional: v.exactOptional(v.literal(true)),
     warmNodes,
     profile: ignoreIfInvalid(buildProfileSchema),
   }),
-  /** `outcome` is as in `JobReport`. `pid` is present if the client sent no `started` request. */
+  /**
+   * Reports that a job has finished. `outcome` is as in `JobReport`. `pid` is present if the client
+   * sent no `started` request.
+   */
   v.object({
     op: v.literal('finished'),
     job,
@@ -127,18 +139,18 @@ const requestSchema = v.variant('op', [
     /** Keeps the reservation for a `reused` request. Another `finished` releases it. */
     keepsReservation: v.optional(v.literal(true)),
   }),
-  /** A new command takes over the reservation of `job`, and is reported under that number. */
+  /** Makes a new command take over the reservation of `job`. It is reported under that number. */
   v.object({ op: v.literal('reused'), job, label }),
-  /** `pid` is the command's process ID on its node. */
+  /** Reports that a job has started. `pid` is the command's process ID on its node. */
   v.object({ op: v.literal('started'), job, pid }),
   /**
-   * The job did not start because its node is unreachable. For a while, the daemon avoids that node
-   * when it places jobs that were requested over the same control connection.
+   * Reports that the job did not start because its node is unreachable. For a while, the daemon
+   * avoids that node when it places jobs that were requested over the same control connection.
    */
   v.object({ op: v.literal('unreachable'), job }),
   /**
-   * The connection to the job's node has been down for `disconnectedMs`. Without that field, the
-   * connection is restored.
+   * Reports that the connection to the job's node has been down for `disconnectedMs`. Without that
+   * field, the connection is restored.
    */
   v.object({ op: v.literal('connection'), job, disconnectedMs: v.optional(unsigned) }),
   /**

@@ -48,7 +48,7 @@ export type Placement = Omit<Extract<ControlReply, { op: 'placed' }>, 'op' | 'id
 
 const id = unsigned;
 
-/** A destination becomes an argument of ssh, so it must never look like an option. */
+/** An ssh destination. It becomes an argument of ssh, so it must never look like an option. */
 const destination = v.pipe(v.string(), v.regex(/^[^-]/));
 const objectWithDestination = v.object({ destination });
 const anyObject = v.object({});
@@ -72,7 +72,7 @@ const replySchema = v.variant('op', [
     destination,
     /** True if the chosen node is the daemon's own. */
     isLocal: v.boolean(),
-    /** If the job runs locally because no other node is usable, the reason. */
+    /** The reason why no other node is usable, if that is why the job runs locally. */
     isolation: v.exactOptional(v.string()),
     /** The round-trip time to a remote node. */
     rttMs: v.exactOptional(nonNegative),
@@ -82,9 +82,12 @@ const replySchema = v.variant('op', [
     cpus: v.exactOptional(unsigned),
     /** The only GPUs that the job may use. */
     gpus: v.exactOptional(v.array(grantedGpuSchema)),
-    /** For a job without GPUs on a node that has some, their state, so that it can avoid them. */
+    /**
+     * The state of the node's GPUs, if it has any and the job gets none, so that the job can avoid
+     * them.
+     */
     nodeGpus: v.exactOptional(v.array(v.custom<Gpu>(isObject))),
-    /** Present if the job must take a resource lock. */
+    /** The resource lock that the job must take, if any. */
     lock: v.exactOptional(lockGrantSchema),
     /** The best of the nodes that a build could use if the client warmed them up. */
     nodesToWarm: v.exactOptional(v.array(v.string())),
@@ -92,12 +95,15 @@ const replySchema = v.variant('op', [
     reusableMs: v.exactOptional(unsigned),
   }),
   /**
-   * The job is pending, and `placed` or `refused` will follow with the same `id`. The daemon
-   * repeats this response whenever the reason changes. The client can withdraw the job by sending
-   * `finished`.
+   * Reports that the job is pending. `placed` or `refused` will follow with the same `id`. The
+   * daemon repeats this response whenever the reason changes. The client can withdraw the job by
+   * sending `finished`.
    */
   v.object({ op: v.literal('pending'), id, job: unsigned, reason: v.string() }),
-  /** `isSubmitOnly` is set if the local node is submit-only and the request does not exclude it. */
+  /**
+   * Refuses a job. `isSubmitOnly` is set if the local node is submit-only and the request does not
+   * exclude it.
+   */
   v.object({
     op: v.literal('refused'),
     id,
@@ -111,6 +117,6 @@ const replySchema = v.variant('op', [
   v.object({ op: v.literal('jobs'), id, jobs: v.array(v.custom<JobReport>(isObject)) }),
   v.object({ op: v.literal('about'), id, about: v.custom<DaemonInfo>(isObject) }),
   v.object({ op: v.literal('done'), id }),
-  /** Includes the request's `id` if that was valid. */
+  /** Reports an error, with the request's `id` if that was valid. */
   v.object({ op: v.literal('error'), id: v.exactOptional(id), reason: v.string() }),
 ]);

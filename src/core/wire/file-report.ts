@@ -32,7 +32,10 @@ export const reportHeader = {
 } as const satisfies RecordLayout;
 type HeaderMember = keyof typeof reportHeader.members;
 const headerMembers = Object.entries(reportHeader.members) as [HeaderMember, number][];
-/** A whole report must fit into one message from a command's supervisor to the runner. */
+/**
+ * The longest path in a report. A whole report must fit into one message from a command's
+ * supervisor to the runner.
+ */
 export const REPORT_PATH_BYTES_MAX = 4000;
 
 /** The kinds of file report, with their numbers on the wire. */

@@ -14,7 +14,7 @@ import { MILLICPUS_PER_CPU, toMillicpus } from './constraints.ts';
 import { readShortText, writeShortText } from './gpu-list.ts';
 import { decodeMemory, encodeMemory } from './load-report.ts';
 
-/** More owners would not fit in one packet. */
+/** The most owners in a list. More would not fit in one packet. */
 const OWNERS_MAX = 30;
 
 /** Encodes the first OWNERS_MAX entries. Long user names are truncated. */

@@ -8,7 +8,7 @@
 /** A decoded line. Its message contains both the problem and the fix. */
 export class ForwardingError extends Error {
   readonly problem: string;
-  /** It ends with the command to run, so that this is easy to copy. */
+  /** The remedy. It ends with the command to run, so that this is easy to copy. */
   readonly fix: string | undefined;
   /** The part of `fix` that makes the node able to mount. */
   readonly rootFix: string | undefined;
@@ -44,8 +44,9 @@ const CONTAINER_FIX =
   "start the container with Docker's --device /dev/fuse --security-opt seccomp=unconfined " +
   '--security-opt apparmor=unconfined (and --cap-add SYS_ADMIN if you run dsh as root)';
 /**
- * The profile matches every location and version of dsh. The command is self-contained, because root
- * should not have to run a file that a user can change.
+ * The remedy for AppArmor's restriction of user namespaces, which installs a profile. The profile
+ * matches every location and version of dsh. The command is self-contained, because root should not
+ * have to run a file that a user can change.
  */
 const APPARMOR_FIX =
   `${AS_ROOT} sh -c 'echo "abi <abi/4.0>, profile dsh-users /**/dist/*/dsh-files flags=(unconfined) { userns, }" ` +

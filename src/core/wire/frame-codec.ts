@@ -37,7 +37,7 @@ export function encodeFrame(job: number, frame: Frame): Uint8Array {
   return concatChunks(parts, parts[0].byteLength + parts[1].byteLength);
 }
 
-/** Like `encodeFrame`, but returns the frame in two parts, of which the second is not a copy. */
+/** Encodes a frame as `encodeFrame` does, but in two parts, of which the second is not a copy. */
 export function encodeFrameParts(job: number, frame: Frame): [Uint8Array, Uint8Array] {
   const { integerBytes, rest } = encodePayload(frame);
   const payloadBytes = integerBytes.length + rest.byteLength;

@@ -93,7 +93,10 @@ export const MESSAGE_BYTES_MAX = 4096;
 export const CLIENT_JOB = 1;
 /** The interval between heartbeats. */
 export const HEARTBEAT_MS = 1000;
-/** Added to every lease, because the runner's starting point may precede an outage by this much. */
+/**
+ * The time that is added to every lease, because the runner's starting point may precede an outage
+ * by this much.
+ */
 export const LEASE_SLACK_MS = 2 * HEARTBEAT_MS;
 /** The maximum number of stream bytes in one DATA frame. */
 export const DATA_BYTES_MAX = 262_144;
@@ -103,11 +106,12 @@ export const STREAM_WINDOW_BYTES = 1_048_576;
 export const SPOOL_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
- * Cancels a command when it is sent to its client or supervisor, or in a SIGNAL frame. This is
- * SIGSTKFLT, which Linux does not use. SIGTERM itself is only forwarded, so a command may survive it.
+ * The signal that cancels a command when it is sent to its client or supervisor, or in a SIGNAL
+ * frame. This is SIGSTKFLT, which Linux does not use. SIGTERM itself is only forwarded, so a
+ * command may survive it.
  */
 export const CANCEL_SIGNAL = 16;
-/** The same on all of Linux's architectures. */
+/** The number of SIGTERM, which is the same on all of Linux's architectures. */
 export const SIGTERM = 15;
 /**
  * The time between SIGTERM and SIGKILL unless DSH_GRACE is set. A process keeps its workers for half
@@ -202,20 +206,24 @@ export const frameTypes = {
   ping: { code: 19, fields: {} },
   pong: { code: 20, fields: {} },
   /**
-   * The command was stopped (^Z). The client then stops itself too. When the client is continued,
-   * it sends a SIGNAL frame with SIGCONT.
+   * Reports that the command was stopped (^Z). The client then stops itself too. When the client is
+   * continued, it sends a SIGNAL frame with SIGCONT.
    */
   stopped: { code: 21, fields: { signal: 1 } },
-  /** Final: the command reached its time limit and was killed. */
+  /** Reports, as a final frame, that the command reached its time limit and was killed. */
   'timed-out': { code: 22, fields: {} },
   /**
-   * The command has exited, but some of its output cannot be sent until more CREDIT arrives. This
-   * frame carries the type and payload of the final frame that will follow the output.
+   * Reports that the command has exited, but some of its output cannot be sent until more CREDIT
+   * arrives. This frame carries the type and payload of the final frame that will follow the
+   * output.
    */
   'exit-pending': { code: 23, fields: { final: 'frame' }, restBytes: [1, 2] },
   /** The files that the command changed (`file-report.ts`). */
   changed: { code: 24, fields: { fields: 'bytes' } },
-  /** To the runner: keyboard input is available. To the client: a process is waiting to read it. */
+  /**
+   * Tells the runner that keyboard input is available, or the client that a process is waiting to
+   * read it.
+   */
   keys: { code: 25, fields: {} },
   /** The remote node's wall clock, in milliseconds since 1970. */
   clock: { code: 26, fields: { timeMs: 8 } },
@@ -227,7 +235,7 @@ export const frameTypes = {
   },
   usage: { code: 28, fields: { cpuMs: 8, peakMemoryBytes: 8 } },
   /**
-   * To the agent, before the final frame: the command left processes running in its mount
+   * Tells the agent, before the final frame, that the command left processes running in its mount
    * namespace.
    */
   background: { code: 30, fields: {} },
@@ -236,39 +244,61 @@ export const frameTypes = {
    * reopened (1), copied (2) or piped (3).
    */
   'input-offset': { code: 31, fields: { method: 1, offset: 8 } },
-  /** From the agent to the client. Like NOTICE, but explains a failure, so `-q` does not hide it. */
+  /**
+   * An error message from the agent to the client. Unlike NOTICE, it explains a failure, so `-q`
+   * does not hide it.
+   */
   error: { code: 32, fields: { message: 'text' } },
   /**
-   * From the agent to the client: an outage has begun or ended. During an outage, the client handles
-   * ^C and ^Z without the remote terminal.
+   * The agent's report to the client that an outage has begun or ended. During an outage, the
+   * client handles ^C and ^Z without the remote terminal.
    */
   connection: { code: 33, fields: { isConnected: 1 } },
-  /** Carries how long the runner must wait for the agent, even if it has no jobs. */
+  /**
+   * A heartbeat, which carries how long the runner must wait for the agent, even if it has no jobs.
+   */
   heartbeat: { code: 36, fields: { leaseMs: 8, idleLeaseMs: 8 } },
   /** Asks the client to take a resource lock (`formatResourceLock`). */
   lock: { code: 37, fields: { lock: 'text' } },
-  /** 1 if the client holds the lock, 0 if other jobs have locked too much. */
+  /** The response to LOCK: 1 if the client holds the lock, 0 if other jobs have locked too much. */
   'lock-result': { code: 38, fields: { isAcquired: 1 } },
   /**
    * A leading part of a DATA frame that the transport has split. The agent rejoins the parts, so that
    * the lines of commands that share an output file do not get mixed.
    */
   fragment: { code: 39, fields: { stream: 1, bytes: 'bytes' }, restBytes: [0, DATA_BYTES_MAX] },
-  /** The command runs again after STOPPED. */
+  /** Reports that the command runs again after STOPPED. */
   continued: { code: 40, fields: {} },
-  /** From dshctl, in place of REQUEST. The agent sends WARM for each warm node, and then closes. */
+  /**
+   * Asks for the warm nodes. dshctl sends it in place of REQUEST. The agent sends WARM for each
+   * warm node, and then closes.
+   */
   'list-warm': { code: 41, fields: {} },
   warm: { code: 42, fields: { node: 'text' } },
-  /** From the agent to the client: this recipe command, and so similar ones, must run locally. */
+  /**
+   * The agent's report to the client that this recipe command, and so similar ones, must run
+   * locally.
+   */
   'needs-local': { code: 45, fields: {} },
-  /** The command is done with an inherited descriptor, so the client closes its own copy. */
+  /**
+   * Reports that the command is done with an inherited descriptor, so the client closes its own
+   * copy.
+   */
   'descriptor-closed': { code: 46, fields: { stream: 1 } },
-  /** From the agent to the client: why this recipe command runs locally (`build-log.ts`). */
+  /**
+   * The reason why this recipe command runs locally (`build-log.ts`), from the agent to the client.
+   */
   'local-reason': { code: 47, fields: { name: 'text' } },
-  /** This type and the next occur only at the job service (`job-frames.ts`). */
+  /**
+   * A report of a job's state. This type and the next occur only at the job service
+   * (`job-frames.ts`).
+   */
   'job-report': { code: 48, fields: { fields: 'bytes' } },
   'job-response': { code: 49, fields: { fields: 'bytes' } },
-  /** This type and the next five occur only on a socket stream (`sockets.ts`). */
+  /**
+   * The rules of socket forwarding. This type and the next five occur only on a socket stream
+   * (`sockets.ts`).
+   */
   'socket-rules': { code: 50, fields: { fields: 'bytes' } },
   connect: { code: 51, fields: { commandId: 4, flags: 1, port: 2, inode: 4, path: 'text' } },
   listen: { code: 52, fields: { commandId: 4, flags: 1, port: 2, inode: 4, path: 'text' } },
@@ -276,31 +306,33 @@ export const frameTypes = {
   accept: { code: 54, fields: { listenerId: 4 } },
   reset: { code: 55, fields: {} },
   /**
-   * From the runner. For job 0: it accepts no more commands, and exits
-   * after the last one. For a command: its node is stopping, so it is being terminated.
+   * The runner's announcement that it is stopping. For job 0: it accepts no more commands, and
+   * exits after the last one. For a command: its node is stopping, so it is being terminated.
    */
   stopping: { code: 56, fields: {} },
-  /** To the client, with a descriptor: the listening socket of a forwarded port. */
+  /** Passes the listening socket of a forwarded port to the client, as a descriptor. */
   listener: { code: 57, fields: {} },
   /**
-   * To the agent: the later frames of this job or connection wait until the file server has performed
-   * the command's writes up to the request with this number (`native/common/write-barrier.h`).
+   * Tells the agent to hold the later frames of this job or connection until the file server has
+   * performed the command's writes up to the request with this number
+   * (`native/common/write-barrier.h`).
    */
   'write-barrier': { code: 58, fields: { commandId: 4, sequence: 8 } },
   /**
-   * To the agent, after an outage in which spooling did not suffice (`commandFields.spoolsOutput`): for
-   * how long the command was blocked, and whether some spooled output could not be read back.
+   * Tells the agent, after an outage in which spooling did not suffice
+   * (`commandFields.spoolsOutput`), for how long the command was blocked, and whether some spooled
+   * output could not be read back.
    */
   'spool-report': { code: 59, fields: { blockedMs: 8, hasLostOutput: 1 } },
-  /** From the agent to the client. Like NOTICE, but printed after all of the command's output. */
+  /** A notice from the agent to the client that is printed after all of the command's output. */
   summary: { code: 60, fields: { message: 'text' } },
-  /** To the client, before RUN_LOCAL: a `NAME=value` entry for the command's environment. */
+  /** A `NAME=value` entry for the command's environment, sent to the client before RUN_LOCAL. */
   variable: { code: 61, fields: { entry: 'text' } },
-  /** Like NOTICE, but printed only if the current attempt is still running after the delay. */
+  /** A notice that is printed only if the current attempt is still running after the delay. */
   'delayed-notice': { code: 62, fields: { delayMs: 4, message: 'text' } },
 } as const satisfies Record<string, FrameLayout>;
 
-/** The grace period is a fraction of the lease, within these bounds. */
+/** The parameters of the grace period, which is a fraction of the lease within these bounds. */
 export const leaseGrace = { divisor: 8, msMin: 1000, msMax: DEFAULT_GRACE_MS } as const;
 
 /** Returns the time between SIGTERM and SIGKILL for a command whose lease has expired. */

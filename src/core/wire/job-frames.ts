@@ -39,9 +39,9 @@ export const jobReportFields = {
   /** The task's number. */
   task: { tag: 1, type: 'text', default: '' },
   supervisorPid: { tag: 2, type: 'number', default: 0 },
-  /** 0 until the supervisor has received the launch. */
+  /** The client's process ID, or 0 until the supervisor has received the launch. */
   clientPid: { tag: 3, type: 'number', default: 0 },
-  /** Empty until the command has started. */
+  /** The command's node, or empty until the command has started. */
   node: { tag: 4, type: 'text', default: '' },
   pid: { tag: 5, type: 'number', default: 0 },
   isDisconnected: { tag: 6, type: 'flag' },
@@ -49,7 +49,7 @@ export const jobReportFields = {
   /** The supervisor's descriptors for a batch job's requests, and for the responses. */
   channel: { tag: 8, type: 'number', isRepeated: true },
   cpuMs: { tag: 9, type: 'number', default: 0 },
-  /** 0 if the usage is unknown. */
+  /** The peak memory use, or 0 if the usage is unknown. */
   peakMemoryBytes: { tag: 10, type: 'number', default: 0 },
   /** The client's status from waitpid(2), once it has exited. */
   waitStatus: { tag: 11, type: 'number' },
@@ -73,7 +73,7 @@ export const jobResponseFields = {
   ageMs: { tag: 5, type: 'number' },
   logSegment: { tag: 6, type: 'number' },
   logLimitBytes: { tag: 7, type: 'number' },
-  /** The job's stdin and stdout carry requests to the service. */
+  /** Whether the job's stdin and stdout carry requests to the service. */
   hasChannel: { tag: 8, type: 'flag' },
   umask: { tag: 9, type: 'number' },
   /** The nice value plus 20. */
@@ -84,7 +84,7 @@ export const jobResponseFields = {
   /** The command line of dsh itself. */
   argv: { tag: 13, type: 'string', isRepeated: true },
   environment: { tag: 14, type: 'string', isRepeated: true },
-  /** See `requestFields.isNodeGranted`. */
+  /** Whether the job service has chosen the node (see `requestFields.isNodeGranted`). */
   isNodeGranted: { tag: 16, type: 'flag' },
 } as const satisfies FieldTable;
 

@@ -29,7 +29,7 @@ export type JobSignal = Infer<typeof signalSchema>;
 export type Change = JobServiceRequest<'change'>['change'];
 /** How an attempt has ended. */
 export interface AttemptResult {
-  /** `unknown` means that the supervisor has died, as in a reboot. */
+  /** The kind of ending. `unknown` means that the supervisor has died, as in a reboot. */
   readonly kind: 'exited' | 'killed' | 'lost' | 'timed-out' | 'not-started' | 'unknown';
   /** The exit status as a shell reports it. */
   readonly status: number;
@@ -48,8 +48,8 @@ const caller = v.object({ pid: unsigned, pidNamespace: unsigned });
 const signalSchema = v.object({
   signal: v.pipe(unsigned, v.minValue(1), v.maxValue(31)),
   /**
-   * The batch script's shell, the steps that srun has started, or all processes. `command` is the
-   * script, or the step of a job that has none.
+   * The processes that get the signal: the batch script's shell, the steps that srun has started,
+   * or all. `command` is the script, or the step of a job that has none.
    */
   target: v.picklist(['script', 'steps', 'all', 'command']),
 });
@@ -76,7 +76,7 @@ const submissionSchema = v.object({
   isHeld: v.optional(v.boolean()),
   /** The earliest start, in milliseconds since 1970. */
   beginMs: v.optional(v.number()),
-  /** Present if the command is `src/slurm/batch-script.ts`. */
+  /** The settings of a batch job. Present if the command is `src/slurm/batch-script.ts`. */
   batch: v.optional(
     v.object({
       /** The time limit, or 0 for none. */
@@ -85,7 +85,7 @@ const submissionSchema = v.object({
       warning: v.optional(v.object({ ...signalSchema.entries, seconds: unsigned })),
       /** The srun process whose exit cancels the job. */
       owner: v.optional(v.object({ pid: unsigned, startTicks: v.string() })),
-      /** Only `src/slurm` interprets these. */
+      /** The job's Slurm options, which only `src/slurm` interprets. */
       options: v.unknown(),
     }),
   ),
@@ -94,7 +94,7 @@ const submissionSchema = v.object({
 const launchSchema = v.object({
   /** The arguments of dsh itself. Empty for a batch job. */
   arguments: v.array(bytes),
-  /** `NAME=value` entries. */
+  /** The job's environment, as `NAME=value` entries. */
   environment: v.array(bytes),
   directory: bytes,
   umask: unsigned,
@@ -147,7 +147,7 @@ export const requestSchema = v.variant('op', [
     node: v.string(),
     id: unsigned,
     ...v.pick(submissionSchema, ['name', 'directory', 'remoteShell']).entries,
-    /** By the local clock, unlike the time in the node's record. */
+    /** When the job was submitted, by the local clock, unlike the time in the node's record. */
     submittedMs: v.optional(v.number()),
     /** The environment with which to reach the node. `callJobService` adds it. */
     environment: v.optional(v.array(bytes)),
@@ -155,7 +155,7 @@ export const requestSchema = v.variant('op', [
   }),
   /** Forgets the unfinished jobs that were handed over to these nodes. */
   v.object({ op: v.literal('unfollow'), nodes: v.array(v.string()) }),
-  /** Like `list`, but responds only when all selected tasks have started or finished. */
+  /** Responds as `list` does, but only when all selected tasks have started or finished. */
   v.object({ op: v.literal('wait'), ids, until: v.picklist(['started', 'finished']) }),
   /**
    * Records that the outcomes of these jobs have been reported to the processes of `lineage`. It skips
@@ -168,21 +168,21 @@ export const requestSchema = v.variant('op', [
     ids,
     change: v.union([
       v.picklist(['cancel', 'requeue', 'rerun', 'rerun-failed', 'resume', 'hold', 'release']),
-      /** With `cancels`, the task also counts as canceled, whenever it exits. */
+      /** Sends a signal. With `cancels`, the task also counts as canceled, whenever it exits. */
       v.object({ ...signalSchema.entries, cancels: v.optional(v.boolean()) }),
     ]),
     /** For a change that runs the jobs again, their new submitters. */
     submitters: v.optional(lineage),
   }),
-  /** On a channel, responds with the channel's own job, task and script. */
+  /** Responds with the channel's own job, task and script. Valid only on a channel. */
   v.object({ op: v.literal('describe') }),
-  /** On a channel, records the script's output file. */
+  /** Records the script's output file. Valid only on a channel. */
   v.object({ op: v.literal('output'), path: bytes }),
 ]);
 
-/** On a channel, a response with this key carries a `JobSignal`. */
+/** The key of a response on a channel that carries a `JobSignal`. */
 export const SIGNAL_KEY = 'signal';
-/** On a channel, a response with this key means that the service has restarted. */
+/** The key of a response on a channel that means that the service has restarted. */
 export const RESET_KEY = 'reset';
 
 /** Formats a successful response, with its newline. */

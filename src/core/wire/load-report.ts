@@ -53,14 +53,14 @@ export interface LoadReport {
   /** The number of dsh jobs on the node. */
   readonly jobs: number;
   readonly draining: boolean;
-  /** Processes are stalling because memory is short. */
+  /** Whether processes are stalling because memory is short. */
   readonly hasMemoryPressure: boolean;
-  /** The GPU list itself is sent in a GPUS packet. */
+  /** Whether the node has GPUs. The list itself is sent in a GPUS packet. */
   readonly hasGpus: boolean;
-  /** Their owners are sent in a FOREIGN packet. */
+  /** Whether the node has foreign jobs. Their owners are sent in a FOREIGN packet. */
   readonly hasForeignJobs: boolean;
   readonly mountSupport: MountSupport;
-  /** The node's own cluster file gives it `cpus=0`. */
+  /** Whether the node's own cluster file gives it `cpus=0`. */
   readonly isSubmitOnly: boolean;
 }
 
@@ -196,7 +196,7 @@ function encodeMetric(units: number): number {
   return encodeMinifloat(units, METRIC_FORMAT, Math.round);
 }
 
-/** Rounds up, so that no report looks younger than it is. */
+/** Encodes a report's age. It rounds up, so that no report looks younger than it is. */
 function encodeAge(ageMs: number): number {
   return encodeMinifloat(ageMs / 4, METRIC_FORMAT, Math.ceil);
 }

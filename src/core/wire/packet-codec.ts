@@ -146,7 +146,10 @@ function writeBody(bytes: Uint8Array, at: number, body: PacketBody): void {
   }
 }
 
-/** The caller checks the length afterward. Bytes past the end read as zeros. */
+/**
+ * Decodes the body at offset `at` as the given packet type. The caller checks the length afterward.
+ * Bytes past the end read as zeros.
+ */
 function readBody(type: number, bytes: Uint8Array, at: number): PacketBody | undefined {
   switch (type) {
     case packetTypes.state:

@@ -69,7 +69,7 @@ export const PAGES_MAX = 256;
 /** The body of RESERVE, which reserves resources for one of the sender's jobs. */
 export interface ReserveBody extends Allocation {
   readonly type: 'reserve';
-  /** 0 if no reply is expected. */
+  /** The number that the reply must echo, or 0 if no reply is expected. */
   readonly nonce: number;
   readonly job: number;
   readonly isStarted?: true;
@@ -190,30 +190,31 @@ export const nullAuthenticator: Authenticator = {
 
 /** The reasons for refusing a datagram, in the order of the checks. */
 export const refusalKinds = [
-  /** Longer than any packet. */
+  /** A datagram that is longer than any packet. */
   'oversized',
-  /** Shorter than the header. */
+  /** A datagram that is shorter than the header. */
   'truncated',
-  /** Not a dshd packet. */
+  /** A datagram that is not a dshd packet. */
   'foreign',
   /** An unsupported protocol version. */
   'version',
-  /** The source address belongs to no node, or not to the claimed sender. */
+  /** A source address that belongs to no node, or not to the claimed sender. */
   'wrong-source',
-  /** The node sends packets faster than a working daemon would. */
+  /** A packet from a node that sends faster than a working daemon would. */
   'rate-limited',
-  /** Authenticated with an unknown key, or not authenticated although this daemon has a key. */
-  'unknown-key',
   /**
-   * The MAC is wrong: the key, cluster or receiver differs, or the packet was modified in transit.
+   * A packet that is authenticated with an unknown key, or not at all although this daemon has a
+   * key.
    */
+  'unknown-key',
+  /** A wrong MAC: the key, cluster or receiver differs, or the packet was modified in transit. */
   'forged',
   'malformed',
-  /** Sent before the sender's last restart. */
+  /** A packet that was sent before the sender's last restart. */
   'stale-epoch',
   /**
-   * The packet has a newer epoch, so the sender seems to have restarted. The sender must first
-   * prove that epoch by answering a HELLO.
+   * A packet with a newer epoch, whose sender seems to have restarted. The sender must first prove
+   * that epoch by answering a HELLO.
    */
   'unproven-epoch',
   /** A duplicate, or older than a packet that was already accepted. */

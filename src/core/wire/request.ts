@@ -24,7 +24,7 @@ export const requestFields = {
   command: { tag: 32, type: 'bytes' },
   /** `-H`: comma-separated lists of the nodes that may be used. */
   only: { tag: 33, type: 'text', isRepeated: true },
-  /** Likewise, the nodes to exclude, from `-x` and DSH_EXCLUDE. */
+  /** The nodes to exclude, as comma-separated lists from `-x` and DSH_EXCLUDE. */
   exclude: { tag: 34, type: 'text', isRepeated: true },
   /** `--cpus` in thousandths, if it was given. */
   millicpus: { tag: 36, type: 'number' },
@@ -32,7 +32,7 @@ export const requestFields = {
   /** The caller's session ID, so that a notice is printed only once per session. */
   session: { tag: 38, type: 'number', default: 0 },
   verbosity: { tag: 39, type: 'number', default: 0 },
-  /** If no daemon is running, the command is refused instead of running locally. */
+  /** Whether the command is refused instead of running locally if no daemon is running. */
   requireCluster: { tag: 40, type: 'flag' },
   /** How many times to rerun a command whose outcome is unknown. */
   retries: { tag: 42, type: 'number', default: 0 },
@@ -48,7 +48,7 @@ export const requestFields = {
   gpus: { tag: 51, type: 'number', default: 0 },
   /** The value of `--min-gpu-mem` if the `gpus` field is set, or of `--gpu-mem` if it is not. */
   gpuMemoryBytes: { tag: 52, type: 'number', default: 0 },
-  /** Present if the job may be queued: how long it may stay pending, or 0 for no limit. */
+  /** How long the job may stay pending, or 0 for no limit. Present if the job may be queued. */
   waitMs: { tag: 53, type: 'number' },
   /**
    * The working directory with symbolic links resolved, or empty if the client does not know it.
@@ -59,28 +59,28 @@ export const requestFields = {
    */
   nodeDirectories: { tag: 56, type: 'text', isRepeated: true },
   /**
-   * The command uses the remote node's system directories (programs, libraries and settings)
-   * instead of forwarded ones.
+   * Whether the command uses the remote node's system directories (programs, libraries and
+   * settings) instead of forwarded ones.
    */
   usesNodeSystem: { tag: 57, type: 'flag' },
-  /** The command is a recipe command from `dsh-make`. */
+  /** Whether the command is a recipe command from `dsh-make`. */
   isRecipe: { tag: 58, type: 'flag' },
-  /** The command only prepares a node for recipe commands, and nobody sees its output. */
+  /** Whether the command only prepares a node for recipe commands, and nobody sees its output. */
   isWarmUp: { tag: 113, type: 'flag' },
-  /** The command runs locally if it cannot be placed. */
+  /** Whether the command runs locally if it cannot be placed. */
   allowsLocalFallback: { tag: 60, type: 'flag' },
   /**
-   * The command runs under `make` (MAKELEVEL is set). By default, dsh then does not print why the
-   * command is pending, and reports an outage only once for the whole build.
+   * Whether the command runs under `make` (MAKELEVEL is set). By default, dsh then does not print
+   * why the command is pending, and reports an outage only once for the whole build.
    */
   isUnderMake: { tag: 61, type: 'flag' },
   /** For a detached job, its ID without the node prefix: `d3` rather than `newton:d3`. */
   detached: { tag: 62, type: 'text' },
-  /** If stdin is a regular file that has a name, its absolute path. */
+  /** The absolute path of stdin, if it is a regular file that has a name. */
   stdinPath: { tag: 63, type: 'string' },
-  /** If stdin is a regular file of at most STREAM_WINDOW_BYTES, its whole content. */
+  /** The whole content of stdin, if it is a regular file of at most STREAM_WINDOW_BYTES. */
   stdinCopy: { tag: 64, type: 'bytes' },
-  /** Stdin is a regular file that only its owner may read. */
+  /** Whether stdin is a regular file that only its owner may read. */
   isStdinOwnerOnly: { tag: 65, type: 'flag' },
   /** `--allow`: the paths that the export policy does not protect. */
   allowedPaths: { tag: 66, type: 'text', isRepeated: true },
@@ -90,9 +90,11 @@ export const requestFields = {
   clientPidNamespace: { tag: 69, type: 'number' },
   /** The CPU time of a recipe command's last run, if that was far above the average of similar ones. */
   stragglerMs: { tag: 74, type: 'number', default: 0 },
-  /** The command runs on the node's own filesystem (`--no-mount` and `--sync`). */
+  /** Whether the command runs on the node's own filesystem (`--no-mount` and `--sync`). */
   skipsMount: { tag: 75, type: 'flag' },
-  /** The command runs locally without being placed. A recipe command waits for a local CPU. */
+  /**
+   * Whether the command runs locally without being placed. A recipe command waits for a local CPU.
+   */
   isLocalOnly: { tag: 76, type: 'flag' },
   /** For a detached job, the time since its submission. */
   jobAgeMs: { tag: 77, type: 'number', default: 0 },
@@ -100,19 +102,24 @@ export const requestFields = {
   localhostLists: { tag: 78, type: 'text', isRepeated: true },
   /** The average CPU time of similar build commands, if the runtime history has any. */
   expectedCpuMs: { tag: 84, type: 'number' },
-  /** Where there is no queue, as on a host outside the cluster, the job starts immediately. */
+  /**
+   * Whether the job starts immediately where there is no queue, as on a host outside the cluster.
+   */
   isQueueOptional: { tag: 85, type: 'flag' },
   /** DSH_HOLDS_CPUS of the enclosing job. */
   parent: { tag: 86, type: 'text' },
   /** The first entry of PATH that is in /run or /dev/shm. */
   runtimeSearchDirectory: { tag: 89, type: 'text' },
-  /** This field and the next two are specified in `command-facts.ts`. */
+  /**
+   * The facts about the command's paths. This field and the next two are specified in
+   * `command-facts.ts`.
+   */
   paths: { tag: 91, type: 'bytes', isRepeated: true },
   descriptors: { tag: 92, type: 'bytes', isRepeated: true },
   words: { tag: 93, type: 'text', default: '' },
   /** The start of each script and response file of a recipe command. */
   scripts: { tag: 94, type: 'text', isRepeated: true },
-  /** The stdin of a recipe command is a pipe or the like that has unread data. */
+  /** Whether the stdin of a recipe command is a pipe or the like that has unread data. */
   hasUnreadStdin: { tag: 95, type: 'flag' },
   /** What the runtime history says of a recipe command, if that is `new`, `pinned` or `sccache`. */
   historyState: { tag: 96, type: 'text' },
@@ -121,31 +128,31 @@ export const requestFields = {
   allowVariable: { tag: 98, type: 'text', default: '' },
   localhostVariable: { tag: 99, type: 'text', default: '' },
   cacheSizeVariable: { tag: 115, type: 'text', default: '' },
-  /** `--name`. This field and the next four are for the job service. */
+  /** The job's name, from `--name`. This field and the next four are for the job service. */
   jobName: { tag: 100, type: 'text' },
-  /** `--array`. */
+  /** The indices of a job array, from `--array`. */
   array: { tag: 101, type: 'text' },
-  /** `--after`. */
+  /** The job's dependencies, from `--after`. */
   after: { tag: 102, type: 'text', isRepeated: true },
-  /** The command is `/bin/sh -c SCRIPT sh ARGUMENT...`, from `--sh`. */
+  /** Whether the command is `/bin/sh -c SCRIPT sh ARGUMENT...`, from `--sh`. */
   isShellScript: { tag: 103, type: 'flag' },
-  /** If the program does not exist on the local node, the error message. */
+  /** The error message, if the program does not exist on the local node. */
   missingProgram: { tag: 104, type: 'text' },
-  /** `scripts` is incomplete, because the request would have become too large. */
+  /** Whether `scripts` is incomplete, because the request would have become too large. */
   hasOmittedScripts: { tag: 105, type: 'flag' },
   /** The standard outputs that are redirected to a file or a device, one bit per descriptor. */
   redirected: { tag: 106, type: 'number', max: 0b111, default: 0 },
-  /** `DEVICE INODE` for each that is a regular file. */
+  /** The `DEVICE INODE` of each redirected output that is a regular file. */
   outputFiles: { tag: 107, type: 'text', isRepeated: true },
   /** DSH_JOB_ID: the detached job that this command is, or that has started it. */
   enclosingJob: { tag: 110, type: 'text' },
-  /** DSH_ALLOW_DEGRADED is on. */
+  /** Whether DSH_ALLOW_DEGRADED is on. */
   allowsDegraded: { tag: 111, type: 'flag' },
-  /** The node in `only` was chosen by the job service, not by the user. */
+  /** Whether the node in `only` was chosen by the job service, not by the user. */
   isNodeGranted: { tag: 112, type: 'flag' },
-  /** `--include`. */
+  /** The values of `--include`. */
   includedPaths: { tag: 114, type: 'text', isRepeated: true },
-  /** `--sync`, which implies `skipsMount`. */
+  /** Whether `--sync` was given, which implies `skipsMount`. */
   syncsProject: { tag: 116, type: 'flag' },
   /** The parts of `exclude` that come from `-x`, and from DSH_EXCLUDE (`placement/exclusions.ts`). */
   excludeOptions: { tag: 117, type: 'text', isRepeated: true },
@@ -176,7 +183,9 @@ export interface Request
   readonly paths: readonly PathFacts[];
   readonly descriptors: readonly DescriptorFacts[];
   readonly cpus: number;
-  /** Present if the job may be queued. Also holds its GPU request. */
+  /**
+   * The options for queueing, including the job's GPU request. Present if the job may be queued.
+   */
   readonly wait: Omit<QueueOptions, 'waitedMs'> | undefined;
   /** The queued job that has started this command. */
   readonly parent: QueueOptions['parent'];

@@ -3,14 +3,17 @@ import type { JobConstraints } from './constraints.ts';
 
 /** The resources that a job needs from one node, all at the same time. */
 export interface ResourceRequest extends Pick<JobConstraints, 'cpus' | 'memoryBytes'> {
-  /** The job starts even if its CPUs are busy: it borrows its parent's, or has only requested GPUs. */
+  /**
+   * Whether the job starts even if its CPUs are busy: it borrows its parent's, or has only
+   * requested GPUs.
+   */
   readonly skipsCpuWait?: true;
-  /** The job waits for all CPUs of a node. */
+  /** Whether the job waits for all CPUs of a node. */
   readonly isExclusive?: true;
   readonly gpus: number;
   /** The memory that each GPU must have. */
   readonly gpuMemoryBytes: number;
-  /** The job reserves only `gpuMemoryBytes` of one GPU, which it shares with other jobs. */
+  /** Whether the job reserves only `gpuMemoryBytes` of one GPU, which it shares with other jobs. */
   readonly isFractional?: true;
 }
 
@@ -37,7 +40,10 @@ export interface PendingRequest {
   readonly accountWaitedMs: number;
 }
 
-/** Holdings are multiples of 1 / HELD_SCALE, so that equal ones are still equal after a packet. */
+/**
+ * The scale of an account's holdings in a packet. Holdings are multiples of 1 / HELD_SCALE, so that
+ * equal ones are still equal after a packet.
+ */
 export const HELD_SCALE = 1024;
 
 /** Extracts the resource request from a job's constraints. */

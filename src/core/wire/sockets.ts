@@ -31,11 +31,11 @@ export type SocketRequest = Extract<Frame, { readonly type: 'connect' | 'listen'
 
 /** The bits of `SocketRequest.flags`. */
 export const endpointFlags = {
-  /** A listener can have both IP versions. */
+  /** An IPv4 endpoint. A listener can have both IP versions. */
   ipv4: 1,
   ipv6: 2,
   unix: 4,
-  /** The port is in the range from which the node's kernel chooses. */
+  /** A port in the range from which the node's kernel chooses. */
   ephemeral: 8,
   /** A datagram or sequenced-packet socket. It is not forwarded, but must not look stale. */
   notStream: 16,
