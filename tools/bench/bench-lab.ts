@@ -47,8 +47,8 @@ export async function startBenchLab(context: BenchContext, options: BenchLabOpti
 }
 
 /**
- * Raises sshd's limit of sessions per connection. With the default of 10, ssh with ControlMaster
- * would often have to reconnect, and would appear slower than it is.
+ * The option that raises sshd's limit of sessions per connection. With the default of 10, ssh with
+ * ControlMaster would often have to reconnect, and would appear slower than it is.
  */
 const MAX_SESSIONS_OPTION = 'MaxSessions 200';
 

@@ -28,7 +28,7 @@ export interface ResultRow {
 /** How, when and where a benchmark ran. */
 export interface Conditions {
   readonly command: string;
-  /** YYYY-MM-DD. */
+  /** The date of the run, as YYYY-MM-DD. */
   readonly date: string;
   /** The hardware, and the versions of Linux and Node.js. */
   readonly system: string;

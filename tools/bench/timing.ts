@@ -9,7 +9,7 @@ import { BUILD_TIMEOUT_MS } from './source-tree.ts';
 /** A command to time. */
 export interface TimedCommand {
   readonly argv: readonly string[];
-  /** If set to N, the command runs only in every Nth round. Use it for slow commands. */
+  /** The interval N, if the command runs only in every Nth round. Use it for slow commands. */
   readonly every?: number;
 }
 

@@ -46,13 +46,19 @@ export interface WorkloadLab {
 export interface WorkloadLabOptions {
   readonly hosts: number;
   readonly quotaPercent?: number;
-  /** Only installs dsh on each host, so that the user can create the cluster instead of root. */
+  /**
+   * Whether dsh is only installed on each host, so that the user can create the cluster instead of
+   * root.
+   */
   readonly isBare?: boolean;
   /** The time after which a script is killed. Default: six minutes. */
   readonly scriptTimeoutMs?: number;
 }
 
-/** The daemons' estimate of the RTT follows a slower link within 12 s. */
+/**
+ * How long to wait after a link has changed, because the daemons' estimate of the RTT follows a
+ * slower link within 12 s.
+ */
 export const LINK_SETTLING_MS = 13_000;
 
 /** Where `time` keeps the script's output. A command's stdout is not a forwarded file. */

@@ -17,7 +17,8 @@ export function run(argv, options = {}) {
 }
 
 /**
- * Like `run`, but returns the exit status, which is null if the command was killed or did not start.
+ * Runs a command as `run` does, and returns the exit status, which is null if the command was
+ * killed or did not start.
  * @param {readonly string[]} argv
  * @param {import('node:child_process').SpawnSyncOptions} options
  */

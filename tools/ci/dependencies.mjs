@@ -47,6 +47,8 @@ export function findUpwardImports(imports, layers) {
 const UNLISTED_FILES = -1;
 
 /**
+ * Returns the index of a path's layer. An unlisted file gets `UNLISTED_FILES`, and a path in an
+ * unlisted folder gets undefined.
  * @param {Layers[string]} order
  * @param {string[]} parts The components of a path, relative to the ordered folder.
  */

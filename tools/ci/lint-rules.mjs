@@ -58,8 +58,9 @@ function forbidEffectsInConditions(context) {
 }
 
 /**
+ * Returns whether a node is part of a test, or of an operand of `&&`, `||` or `??`.
  * @param {Node} node
- * @returns {boolean} Whether the node is part of a test, or of an operand of `&&`, `||` or `??`.
+ * @returns {boolean}
  */
 function isInCondition(node) {
   const { parent } = node;

@@ -7,7 +7,7 @@ import { createVitest } from 'vitest/node';
 import { exitWithError, log } from '../build/process.mjs';
 import { collectCiTests } from './collect-tests.mjs';
 
-/** This file skips the cases that do not apply to root, or to a remote node. */
+/** The file that may skip tests: the cases that do not apply to root, or to a remote node. */
 const FILE_WITH_SKIPS = 'test/conformance/conformance.test.ts';
 
 const filters = process.argv.slice(2);

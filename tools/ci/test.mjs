@@ -29,7 +29,7 @@ const check = { command: 'node tools/ci/check.mjs', requirements: ['clang-format
 const sim = { command: 'node tools/ci/test-sim.mjs' };
 
 /**
- * vitest comes last, so that the output ends with its summary.
+ * The steps of each test level. vitest comes last, so that the output ends with its summary.
  * @type {Record<string, Record<string, Step>>}
  */
 const stepsByMode = {

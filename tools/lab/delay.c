@@ -19,7 +19,10 @@
 #include <time.h>
 #include <unistd.h>
 
-/* With segmentation offload, a packet has up to 64 KiB, plus the headers of the link. */
+/*
+ * The size limit of a packet, and the nanoseconds in a second. With segmentation offload, a packet has up to 64 KiB,
+ * plus the headers of the link.
+ */
 enum { PACKET_BYTES_MAX = 65536 + 256, SECOND_NS = 1000000000 };
 
 struct packet {
@@ -48,7 +51,10 @@ static _Noreturn void fail(const char *what)
 	exit(1);
 }
 
-/* The offloads let TCP pass large packets without checksums, so a gigabit per second takes little CPU time. */
+/*
+ * Creates a tap interface, and returns its descriptor. The offloads let TCP pass large packets without checksums, so a
+ * gigabit per second takes little CPU time.
+ */
 static int create_tap(const char *name)
 {
 	struct ifreq request = {.ifr_flags = IFF_TAP | IFF_NO_PI | IFF_VNET_HDR};

@@ -3,7 +3,10 @@ import { execa } from 'execa';
 import type { HostBackend } from './host-backend.ts';
 import { TIMEOUT_MS } from './wait.ts';
 
-/** A host that is still booting may drop a connection request, so callers give up and try again. */
+/**
+ * The time limit for connecting. A host that is still booting may drop a connection request, so
+ * callers give up and try again.
+ */
 const CONNECT_TIMEOUT_MS = 5000;
 
 /**

@@ -51,7 +51,10 @@ static void write_entry(int kind, const void *body, size_t length)
 		_exit(1);
 }
 
-/* Responses have several message types, so they are recognized by their FUSE header. */
+/*
+ * Returns true if a message is a response. Responses have several message types, so they are recognized by their FUSE
+ * header.
+ */
 static bool is_response(struct message header, const uint8_t *body)
 {
 	struct fuse_out_header response;
@@ -149,7 +152,10 @@ static _Noreturn void run_tap(int node)
 	}
 }
 
-/* The real program keeps this process's ID, and has no unexpected child. */
+/*
+ * Starts the tap in a grandchild, and connects stdin and stdout to it. The real program thus keeps this process's ID,
+ * and has no unexpected child.
+ */
 static void start_tap(void)
 {
 	int ends[2];

@@ -8,6 +8,7 @@ import { ports } from './network.ts';
 import { projectDirectory } from './project-paths.ts';
 
 /**
+ * The kinds of restricted host:
  * - `container` resembles a rented one: a root login with Docker's capabilities, a seccomp filter,
  *   no FUSE and no UDP.
  * - `locked` refuses user namespaces, by means of a chroot, and shows the setting with which Ubuntu
@@ -20,7 +21,7 @@ type HostRestriction = (typeof hostRestrictions)[number];
 const PORT = 2201;
 const DOCKER_CAPABILITIES =
   'chown dac_override fowner fsetid kill setgid setuid setpcap net_bind_service net_raw sys_chroot mknod audit_write setfcap';
-/** The same set, as /proc shows it. */
+/** The set in `DOCKER_CAPABILITIES`, as /proc shows it. */
 const DOCKER_CAPABILITY_MASK = 'a80425fb';
 
 /** Returns the shell script that root must run on the host. */

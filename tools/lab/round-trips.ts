@@ -12,11 +12,14 @@ import { projectDirectory } from './project-paths.ts';
 
 /** A request that the node has waited for. */
 export interface FileRequest {
-  /** Its position in the longest chain that leads to it, from 1. */
+  /** The request's position in the longest chain that leads to it, from 1. */
   readonly roundTrip: number;
   /** The opcode's name, such as `LOOKUP`, or else its number. */
   readonly operation: string;
-  /** It starts with `#NODEID` if the node has learned of the inode in another way than by name. */
+  /**
+   * The path that the request refers to. It starts with `#NODEID` if the node has learned of the
+   * inode in another way than by name.
+   */
   readonly path: string;
   /** An errno value, or 0 on success. */
   readonly error: number;

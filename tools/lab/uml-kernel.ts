@@ -84,10 +84,7 @@ export function startKernel(
   };
 }
 
-/**
- * If `isPaused` is true, suspends the kernel to simulate a hung host. If it is false, resumes the
- * kernel.
- */
+/** Suspends the kernel to simulate a hung host if `isPaused` is true, and otherwise resumes it. */
 export function setKernelPaused(outermostProcess: ProcessIdentity, isPaused: boolean): void {
   const [kernel] = childrenOf(outermostProcess);
   if (!kernel) throw new Error(`no kernel runs below process ${outermostProcess.pid}`);
@@ -150,8 +147,8 @@ export function createUmlBackend(
   return {
     wrapCommand: (argv) => [entryScript(host), ...argv],
     /**
-     * Resolves to the local ssh process. When the ssh connection closes, the program on the host is
-     * killed.
+     * Starts a program on the host, and resolves to the local ssh process. When the ssh connection
+     * closes, the program on the host is killed.
      */
     async start(program) {
       const command = [program.file, ...program.arguments].map(shellQuote).join(' ');

@@ -16,10 +16,10 @@
 #include <sys/ptrace.h>
 #include <sys/uio.h>
 
-/* With AMX, the area has 11,008 bytes. The host ignores the excess. */
+/* An upper bound on the size of the XSAVE area. With AMX, the area has 11,008 bytes. The host ignores the excess. */
 enum { XSAVE_BYTES_MAX = 65536 };
 
-/* Static, because UML's stacks are small. Only its main thread calls ptrace. */
+/* The padded copy of the area. It is static, because UML's stacks are small. Only its main thread calls ptrace. */
 static char padded_area[XSAVE_BYTES_MAX];
 static long (*next_ptrace)(enum __ptrace_request, ...);
 

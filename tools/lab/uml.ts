@@ -29,10 +29,7 @@ export interface UmlLab extends Lab {
    * Runs a command on the NFS server. Its working directory is /mnt/export, which the hosts mount.
    */
   runOnNfsServer(argv: readonly string[]): Promise<CommandResult>;
-  /**
-   * If `isPaused` is true, suspends the NFS server to simulate a hang. If it is false, resumes the
-   * server.
-   */
+  /** Suspends the NFS server to simulate a hang if `isPaused` is true, and otherwise resumes it. */
   pauseNfsServer(isPaused: boolean): void;
 }
 

@@ -17,10 +17,13 @@ import { ports } from './network.ts';
 import { projectDirectory } from './project-paths.ts';
 import { runCommand } from './run-command.ts';
 
-/** The CPU is emulated, so that the lab also works where KVM does not, and the system may be busy. */
+/**
+ * The time limit for booting. The CPU is emulated, so that the lab also works where KVM does not,
+ * and the system may be busy.
+ */
 export const BOOT_TIMEOUT_MS = 600_000;
 
-/** `tools/provision/vm-image.mjs` creates these. */
+/** The root filesystem and the image files, which `tools/provision/vm-image.mjs` creates. */
 const rootfs = `${projectDirectory}/build/debian-vm`;
 const image = {
   kernel: `${rootfs}/vmlinuz`,
@@ -80,7 +83,10 @@ export function vmProgramSpec(host: HostInfo): ProgramSpec {
   };
 }
 
-/** If the host is a virtual machine, makes its backend run commands in the guest. */
+/**
+ * Returns a backend that runs commands in the guest if the host is a virtual machine, or else
+ * `backend`.
+ */
 export function routeCommandsToVm(host: HostInfo, backend: HostBackend): HostBackend {
   const script = loginScript(host);
   return existsSync(script) ? { ...backend, wrapCommand: (argv) => [script, ...argv] } : backend;

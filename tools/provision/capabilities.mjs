@@ -70,7 +70,10 @@ function canMountFuse() {
   return canUnshare(isRootUser() ? ['--mount'] : ['--map-root-user', '--mount'], script);
 }
 
-/** On overlayfs, a temporary file may have another device number than its directory. */
+/**
+ * Returns whether a temporary file has the same device number as its directory. On overlayfs, it
+ * may not.
+ */
 function hasUniformDevices() {
   const script = 'file=$(mktemp); stat -Lc %d "$file" "${file%/*}"; rm "$file"';
   const [file, directory] = readOutput(['sh', '-c', script])?.split('\n') ?? [];

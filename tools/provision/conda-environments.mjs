@@ -4,7 +4,10 @@ import { machine } from 'node:os';
 import { log, run } from '../build/process.mjs';
 import { isOnPath } from './debian-packages.mjs';
 
-/** Outside the checkout, because tests run these programs as other users. */
+/**
+ * The directory of the environments. It is outside the checkout, because tests run these programs
+ * as other users.
+ */
 const ROOT = '/opt/dsh-test';
 const platform = machine() === 'x86_64' ? 'linux-64' : `linux-${machine()}`;
 

@@ -117,9 +117,12 @@ export const AGENT_CLIENT_ID = 1;
  * net.core.rmem_default divided by the kernel memory that one packet takes.
  */
 const BACKLOG_MAX = 256;
-/** While the daemon is idle, it receives only every fifth load sample. */
+/**
+ * The factor by which an idle daemon's sampling slows down: it receives only every fifth load
+ * sample.
+ */
 const IDLE_SAMPLE_DIVISOR = 5;
-/** dshd's timer fires up to a millisecond late. */
+/** How late the timer fires. dshd's timer is up to a millisecond late. */
 const TIMER_LATE_MS = 1;
 /** The wall clock time at which every simulation starts, in milliseconds since the Unix epoch. */
 export const START_OF_2026_MS = 1_767_225_600_000;

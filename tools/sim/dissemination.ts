@@ -60,7 +60,7 @@ export function runDisseminationSuite(options: SimOptions, log: (line: string) =
 
 interface DisseminationResult {
   readonly packetsPerSecond: number;
-  /** Includes the IP and UDP headers. */
+  /** The traffic, including the IP and UDP headers. */
   readonly bytesPerSecond: number;
   /** Age statistics over all load reports in the sampled tables, at one instant. */
   readonly ageP50Ms: number;

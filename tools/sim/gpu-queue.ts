@@ -73,7 +73,7 @@ export interface GpuJob {
 
 /** A GPU cluster and the mix of jobs that it receives. */
 export interface Mix {
-  /** The title also seeds the random numbers, so changing the title changes the jobs. */
+  /** The title of the mix. It also seeds the random numbers, so changing it changes the jobs. */
   readonly title: string;
   /** The number of GPUs on each node. */
   readonly nodes: readonly number[];
@@ -108,9 +108,7 @@ export const mixes: readonly Mix[] = [
   },
 ];
 
-/**
- * The first job arrives after this warm-up, in which the daemons learn of each other's GPUs.
- */
+/** The warm-up before the first job arrives, in which the daemons learn of each other's GPUs. */
 export const WARM_UP_MS = 10_000;
 
 /** Returns `count` jobs that arrive as a Poisson process, from uniformly random nodes. */

@@ -25,11 +25,14 @@ export interface JobSpec {
   readonly workMs: number;
   readonly threads: number;
   readonly memoryBytes: number;
-  /** The job is submitted without `--mem`. */
+  /** Whether the job is submitted without `--mem`. */
   readonly isMemoryUndeclared?: boolean;
   /** How long the job sleeps before it computes, as when it waits for its input. */
   readonly idleMs?: number;
-  /** If set, the job alternates between computing for `burstMs` and sleeping for `sleepMs`. */
+  /**
+   * The pattern of a job that alternates between computing for `burstMs` and sleeping for
+   * `sleepMs`.
+   */
   readonly dutyCycle?: { readonly burstMs: number; readonly sleepMs: number };
 }
 
@@ -163,8 +166,8 @@ interface HostState {
   /** The growth of `attainedServiceMs` per millisecond. */
   rate: number;
   /**
-   * Incremented by each call of `reschedule`. A timer does nothing if the version has changed since
-   * the timer was set.
+   * A counter that each call of `reschedule` increments. A timer does nothing if the version has
+   * changed since the timer was set.
    */
   version: number;
 }

@@ -49,7 +49,7 @@ export interface Network {
   cut(from: number, to: number): void;
   restore(from: number, to: number): void;
   restoreAll(): void;
-  /** Called for each packet that is sent. Returning true drops the packet. */
+  /** The hook that runs for each packet that is sent. Returning true drops the packet. */
   onSend: ((datagram: Datagram) => boolean) | undefined;
   /** The totals of packets and bytes sent, and the longest delay of any packet so far. */
   readonly counts: { packets: number; bytes: number; longestDelayMs: number };

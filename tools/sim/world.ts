@@ -35,11 +35,11 @@ interface WorldOptions {
   readonly network?: Partial<NetworkConditions>;
   /** Whether packets are authenticated with a key. */
   readonly isAuthenticated?: boolean;
-  /** If false, no daemons are started. Some placement strategies need none. */
+  /** Whether daemons are started. Some placement strategies need none. */
   readonly hasDaemons?: boolean;
   /**
-   * If false, the daemons never sample their load. This suits simulations that measure only how
-   * load reports spread.
+   * Whether the daemons sample their load. Simulations that measure only how load reports spread
+   * can do without.
    */
   readonly samplesLoad?: boolean;
 }
@@ -77,8 +77,8 @@ export interface World {
   /** Delivers an attacker's packet immediately. */
   attack(datagram: Datagram): void;
   /**
-   * If set, `attack` calls this hook instead of delivering the packet. The hook delivers the packet
-   * by calling `deliver`, so it can compare the daemon's state before and after.
+   * A hook that `attack` calls, if it is set, instead of delivering the packet. The hook delivers
+   * the packet by calling `deliver`, so it can compare the daemon's state before and after.
    */
   onAttack: ((node: WorldNode, datagram: Datagram, deliver: () => void) => void) | undefined;
 }

@@ -11,7 +11,10 @@ import type { Contender } from '../builds/contender.ts';
 const DIRECTORY = '/var/cache/icecc';
 const COMMON_OPTIONS = '-d -n bench -u icecc';
 const JOBS_PER_NODE = 2;
-/** The limit is long, because an iceccd tries to reach the scheduler only every few seconds. */
+/**
+ * The time limit for the daemons to connect. It is long, because an iceccd tries to reach the
+ * scheduler only every few seconds.
+ */
 const CONNECT_TIMEOUT_MS = 60_000;
 
 /** Returns icecream as a contender for the build benchmarks. Its first cold build starts it. */

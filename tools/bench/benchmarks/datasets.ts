@@ -39,7 +39,10 @@ export async function benchDatasets(context: BenchContext): Promise<readonly Res
   return rows;
 }
 
-/** A mount uses about a third of the limit. Only the caller sees the lower one. */
+/**
+ * Measures a data set that has more files than a mount may watch. A mount uses about a third of the
+ * limit. Only the caller sees the lower limit.
+ */
 async function measureFewWatches(context: BenchContext, lab: WorkloadLab): Promise<ResultRow[]> {
   const watches = context.fullOrQuick(8_192, 1_024);
   const dataset = { name: 'images', files: context.fullOrQuick(6_000, 750), fileBytes: 16_384 };
@@ -51,7 +54,10 @@ async function measureFewWatches(context: BenchContext, lab: WorkloadLab): Promi
   return makeEpochRows('beyond the watch budget', comparison);
 }
 
-/** A tmpfs stands in for the node's disk, so that the size is the same on every system. */
+/**
+ * Measures a data set that takes an eighth of the node's disk. A tmpfs stands in for the node's
+ * disk, so that the size is the same on every system.
+ */
 async function measureSmallDisk(context: BenchContext, lab: WorkloadLab): Promise<ResultRow[]> {
   const files = context.fullOrQuick(500, 30);
   const dataset = { name: 'shards', files, fileBytes: 2 ** 20, isDroppingPages: true };

@@ -8,7 +8,7 @@ import { makeRow, type ResultRow } from '../result-row.ts';
 import type { BenchContext } from '../context.ts';
 import { timeInterleaved } from '../timing.ts';
 
-/** Plain ssh takes 20 times as long as multiplexed ssh, so it runs only in every tenth round. */
+/** How many rounds apart plain ssh runs, because it takes 20 times as long as multiplexed ssh. */
 const PLAIN_SSH_INTERVAL_ROUNDS = 10;
 
 /** Times `true` through dsh, through ssh with and without ControlMaster, and directly. */

@@ -85,7 +85,10 @@ async function measureQueues(context: BenchContext, lab: Lab): Promise<ResultRow
 
 type Queue = Awaited<ReturnType<typeof measureQueue>>;
 
-/** Each queue gets a new job store, so the submission includes the start of its service. */
+/**
+ * Times the submission and the listing of a queue, and measures the job service's memory. Each
+ * queue gets a new job store, so the submission includes the start of its service.
+ */
 async function measureQueue(lab: Lab, store: string, submission: string) {
   const run = (script: string): Promise<string> =>
     runOn(lab, 'h1', ['sh', '-ec', script], {

@@ -11,7 +11,10 @@ import { DSH_MAKE } from '../builds/results.ts';
 import type { BenchContext } from '../context.ts';
 import type { ResultRow } from '../result-row.ts';
 
-/** By default, the kernel embeds when and where it was built. */
+/**
+ * The variables that make the build reproducible. By default, the kernel embeds when and where it
+ * was built.
+ */
 const REPRODUCIBLE =
   'KBUILD_BUILD_TIMESTAMP=2026-01-01 KBUILD_BUILD_HOST=h1 KBUILD_BUILD_VERSION=1';
 

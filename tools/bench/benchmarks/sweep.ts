@@ -6,7 +6,9 @@ import { makeRow, type ResultRow } from '../result-row.ts';
 import { median, singleSample } from '../statistics.ts';
 import { timeInterleaved } from '../timing.ts';
 
-/** The first host is the caller. Together, the hosts fit on two cores. */
+/**
+ * The CPU quota of each host. The first host is the caller. Together, the hosts fit on two cores.
+ */
 const QUOTAS_PERCENT = [30, 50, 90];
 const TASK_CPU_SECONDS = 1.5;
 

@@ -14,7 +14,7 @@ import { benchNoOp } from './sync-no-op.ts';
 const SSH = 'ssh -o ControlPath=/tmp/master';
 const RSYNC = `rsync -az -e '${SSH}' --exclude={/.git,/build}`;
 
-/** 1,600 files, of which one is edited and compiled. */
+/** A workload with 1,600 files, of which one is edited and compiled. */
 const edit: Workload = {
   setup: `${workloads.tar.setup}; tar xf t.tar; rm t.tar; mkdir build; echo /build >.gitignore
     printf '#include <stdio.h>\\nint main(void) { return puts("a"); }\\n' >a.c; git init -q; git add .`,
@@ -23,7 +23,7 @@ const edit: Workload = {
   check: '[ "$(cat)" = "$(tail -n 1 a.c)" ]',
 };
 
-/** Installs ESLint's own files from an archive, so that no registry is needed. */
+/** A workload that installs ESLint's own files from an archive, so that no registry is needed. */
 const install: Workload = {
   setup: `cp -r /srv/node-project/node_modules/eslint package
     echo '{"name":"e","version":"1.0.0"}' >package/package.json; tar czf e.tgz package; rm -r package
@@ -63,7 +63,7 @@ export async function benchSync(context: BenchContext): Promise<readonly ResultR
   return [...rows, ...(await benchNoOp(context, lab, SSH))];
 }
 
-/** The root filesystem has Node.js, but no npm. */
+/** Installs npm on every host, because the root filesystem has only Node.js. */
 async function addNpm({ lab }: WorkloadLab): Promise<void> {
   const npm = `${dirname(process.execPath)}/../lib/node_modules/npm`;
   cpSync(npm, `${lab.directory}/npm`, { recursive: true, dereference: true });

@@ -14,7 +14,7 @@ export interface BuildLab extends Pick<WorkloadLab, 'lab' | 'clearCaches' | 'sto
   bringUp(options?: { readonly isSubmitOnly?: boolean }): Promise<void>;
   /** Runs a bash script, and returns its output. */
   run(script: string, host?: string): Promise<string>;
-  /** Like `run`, but outside the host's CPU quota, so that preparations take less time. */
+  /** Runs a bash script outside the host's CPU quota, so that preparations take less time. */
   runWithoutQuota(script: string, host?: string): Promise<string>;
   /** Returns the path at which this process can access a host's source tree. */
   locateTree(host?: string): string;

@@ -49,13 +49,16 @@ interface Comparison extends BuildPlan {
   readonly results: BuildResults;
 }
 
-/** Every tool is tried with each of these values of `-j`. */
+/** The values of `-j` with which every tool is tried. */
 const JOB_COUNTS = [10, 20, 40];
-/** With three samples, the quartiles in a row are the minimum and the maximum. */
+/**
+ * The default number of rounds. With three samples, the quartiles in a row are the minimum and the
+ * maximum.
+ */
 const ROUNDS = 3;
-/** A baseline that takes this many times as long as the other in round one is not repeated. */
+/** The ratio to the other baseline's time in round one from which a baseline is not repeated. */
 const CLEARLY_SLOWER = 1.15;
-/** A build this short is repeated in any case. */
+/** The duration below which a build is repeated in any case. */
 const SHORT_BUILD_SECONDS = 120;
 
 /** Runs the comparison on h1's source tree. Every sample is logged and saved as it is taken. */
@@ -203,7 +206,7 @@ async function recordBuild(
   }
 }
 
-/** After a build by dsh-make, times builds with nothing to do, and compares the object files. */
+/** Times builds with nothing to do, and compares the object files, after a build by dsh-make. */
 async function examineFinishedBuild(
   { context, lab, target, results, bench, noOpRounds }: Comparison,
   { jobs }: Variant,

@@ -25,11 +25,11 @@ export interface Variant extends Contender {
   readonly jobs: number;
   /** The link of h1. Default: `lan`. */
   readonly link?: LinkName;
-  /** The build keeps the caches of the previous one. */
+  /** Whether the build keeps the caches of the previous one. */
   readonly isWarm?: true;
-  /** An untimed `dshctl up` runs after the caches have been cleared. */
+  /** Whether an untimed `dshctl up` runs after the caches have been cleared. */
   readonly isAfterUp?: true;
-  /** The caller takes no jobs. Only a build with `isAfterUp` changes that setting. */
+  /** Whether the caller takes no jobs. Only a build with `isAfterUp` changes that setting. */
   readonly isSubmitOnly?: true;
 }
 

@@ -20,7 +20,7 @@ export interface BuildResults {
 
 /** The label of the build on a single host. */
 export const SINGLE_HOST = 'make on one node, -j2';
-/** Its label with `--estimate-baseline`. */
+/** The label of the build on a single host with `--estimate-baseline`. */
 export const ESTIMATED_SINGLE_HOST = `${SINGLE_HOST}, estimated`;
 /** The name of the row that compares each build with the one on a single host. */
 export const SPEED_UP = 'speed-up over one node';

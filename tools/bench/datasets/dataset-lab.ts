@@ -14,17 +14,20 @@ import { startWorkloadLab, type WorkloadLab } from '../workload-lab.ts';
 export interface Dataset {
   readonly name: string;
   readonly files: number;
-  /** A multiple of 4 KiB. */
+  /** The size of each file, a multiple of 4 KiB. */
   readonly fileBytes: number;
   /** Whether each read evicts the file's pages, as if the data did not fit in the node's memory. */
   readonly isDroppingPages?: boolean;
 }
 
 const SCRIPT_TIMEOUT_MS = 3_600_000;
-/** dsh does not rely on the timestamps of a file that has just changed. */
+/**
+ * How long new files must age, because dsh does not rely on the timestamps of a file that has just
+ * changed.
+ */
 const FILE_AGE_MS = 5_000;
 const COUNTER_FILE = '/run/content-bytes';
-/** The images are sparse. Each has about eight million inodes. */
+/** The size of a disk image, which is sparse. Each has about eight million inodes. */
 const DISK_SIZE = '128G';
 const TMPFS_MAGIC = 0x01021994;
 

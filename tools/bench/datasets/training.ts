@@ -10,7 +10,10 @@ import type { WorkloadLab } from '../workload-lab.ts';
 import { settleFiles } from './dataset-lab.ts';
 
 const PREFIX = condaPrefix('pytorch');
-/** The thread count must not depend on how the project is started. */
+/**
+ * The shell commands that set up the training's environment. The thread count must not depend on
+ * how the project is started.
+ */
 const SETUP = `set -o pipefail; export PATH=${PREFIX}/bin:$PATH OMP_NUM_THREADS=1`;
 const ADD_TIMES = 'while read -r line; do echo "$EPOCHREALTIME $line"; done';
 const BATCH_SIZE = 32;

@@ -10,7 +10,7 @@ export type Run = () => Promise<number | undefined>;
 /** Measures cells. A run that throws is logged and recorded, and makes the benchmark fail. */
 export interface Recorder {
   readonly rows: readonly CellRow[];
-  /** Goes before a command that may be stopped. */
+  /** The prefix that applies the time limit to a command that may be stopped. */
   readonly limit: string;
   /** Records a single run. */
   once(cell: Cell, run: Run): Promise<void>;

@@ -20,7 +20,10 @@ export function listVariants(name: WorkloadName): WorkloadVariant[] {
   return variants;
 }
 
-/** The command runs in a node-local directory, and reads the caller's inputs through links. */
+/**
+ * Returns the variant whose command runs in a node-local directory, and reads the caller's inputs
+ * through links.
+ */
 function withNodeDirectory(name: WorkloadName): WorkloadVariant {
   const { setup = '', reset = '', command, check }: Workload = workloads[name];
   const dsh = 'dsh -q -H h2 --node-dir /tmp --node-dir .build env -C .build';
@@ -34,7 +37,10 @@ function withNodeDirectory(name: WorkloadName): WorkloadVariant {
   };
 }
 
-/** Nothing is ignored, so all outputs are fetched. As for rsync, the reset applies to both copies. */
+/**
+ * Returns the variant that uses `--sync`. Nothing is ignored, so all outputs are fetched. As for
+ * rsync, the reset applies to both copies.
+ */
 function withSync(name: WorkloadName): WorkloadVariant {
   const workload: Workload = workloads[name];
   const dsh = 'dsh -q --sync -H h2';

@@ -8,7 +8,7 @@ import { renderAnimation } from './svg-animation.ts';
 import { recordSession } from './session.ts';
 
 const TITLE = 'The same build on one simulated node and on five, sped up';
-/** A larger image would make the README slow to load. */
+/** The maximum size of the image. A larger one would make the README slow to load. */
 const BYTES_MAX = 150_000;
 
 const program = createProgram('record')

@@ -58,7 +58,10 @@ function splitByRole(samples: readonly ScalingSample[]): ResultRow {
   return makeRow(['scaling', name], total, 'ms', Object.fromEntries(parts));
 }
 
-/** A core that spends C on each compile of length T keeps T / C remote CPUs busy. */
+/**
+ * Estimates how many remote CPUs a caller can keep busy. A core that spends C on each compile of
+ * length T keeps T / C remote CPUs busy.
+ */
 function estimateCapacity(samples: readonly ScalingSample[]): ResultRow[] {
   const estimate = (name: string, toCostMs: (cost: CompileCost) => number): ResultRow => {
     const oneSecond = median(samples.map(({ dsh }) => 1_000 / toCostMs(dsh)));

@@ -56,7 +56,7 @@ function serialize(value: unknown): string {
 const REPORT_USABLE_MS = 4500;
 /** Extra time for the case that a node responded to a probe just before it died. */
 const PROBE_ALLOWANCE_MS = 100;
-/** The same with three waits for the slowest link of the `distance` fault. */
+/** The probe allowance plus three waits for the slowest link of the `distance` fault. */
 const DISTANT_PROBE_ALLOWANCE_MS = PROBE_ALLOWANCE_MS + 3 * 1.5 * 450;
 /** The longest time for which the `stall` fault freezes a daemon. */
 const STALL_MS_MAX = 2000;
@@ -202,9 +202,12 @@ interface GossipSendHistory {
  * to 1 ms late.
  */
 const PLACEMENT_MS_MAX = 4 * 101 + 6;
-/** Each attempt may also wait three times for the slowest link: to reserve, to probe, and to move. */
+/**
+ * How often a placement may also wait for the slowest link. Each of its two attempts may wait three
+ * times: to reserve, to probe, and to move.
+ */
 const LINK_DELAYS_MAX = 2 * 3;
-/** A chosen node that has GPUs gets this much longer to report their state. */
+/** The extra time that a chosen node with GPUs gets to report their state. */
 const GPU_WAIT_MS_MAX = 2001;
 
 /**
@@ -251,8 +254,8 @@ export const checkResponses: Check = ({ world, cpuWorkload, reportViolation }) =
 };
 
 /**
- * With this many placement requests per node, the probability that a node gets no job by chance is
- * e^-20.
+ * The number of placement requests per node. With this many, the probability that a node gets no
+ * job by chance is e^-20.
  */
 const REQUESTS_PER_NODE = 20;
 const REQUEST_INTERVAL_MS = 60;

@@ -23,7 +23,9 @@ interface ActiveJob {
 const REMOTE_START_MS = 200;
 const LOCAL_START_MS = 5;
 const CONNECT_TIMEOUT_MS = 1000;
-/** A remote command is killed at most this long after its client or its submitting node dies. */
+/**
+ * The longest time until a remote command is killed after its client or its submitting node dies.
+ */
 const ORPHAN_KILL_DELAY_MS = 1000;
 
 /** Creates the CPU users of a trial, and schedules their first job. */

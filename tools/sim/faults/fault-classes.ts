@@ -17,7 +17,7 @@ interface FaultClass {
   schedule(trial: Trial, random: Random): void;
 }
 
-/** No new fault starts within this time before the trial heals. */
+/** The time before the trial heals in which no new fault starts. */
 const HEAL_MARGIN_MS = 2000;
 const STALL_MS_MAX = 2000;
 

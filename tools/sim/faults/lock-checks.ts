@@ -4,7 +4,7 @@ import type { WorldNode } from '../world.ts';
 import { sumResources } from './resource-users.ts';
 import type { Check } from './scenario.ts';
 
-/** A daemon that is not stalled must know of a lock after this long: two idle samples. */
+/** The time after which a daemon that is not stalled must know of a lock: two idle samples. */
 const DISCOVERY_MS = 2200;
 
 /**

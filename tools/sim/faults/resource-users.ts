@@ -16,7 +16,10 @@ const START_DELAY_MS = 200;
 const RETRY_MS = 500;
 const ARRIVAL_INTERVAL_MS = 1500;
 const PENDING_JOBS_MAX = 3;
-/** Long enough for a node to drop the reservations of an unreachable dispatcher. */
+/**
+ * The longest run time of a job, which suffices for a node to drop the reservations of an
+ * unreachable dispatcher.
+ */
 const RUN_MS_MAX = 15_000;
 /** The first client ID, above those of the other users and the fuzzer. */
 const FIRST_CLIENT = 3_000_000;

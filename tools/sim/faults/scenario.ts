@@ -40,7 +40,7 @@ export interface CpuUsers {
    * Kills the jobs that were submitted from a node that has crashed. `index` is the node's index.
    */
   killJobsFrom(index: number): void;
-  /** Called with each response. `reply` is undefined if the daemon died. */
+  /** The callback for each response. `reply` is undefined if the daemon died. */
   onResponse: ((request: OutstandingRequest, reply: ControlReply | undefined) => void) | undefined;
   /** Requests that have not yet received a response. */
   readonly outstanding: Set<OutstandingRequest>;
@@ -69,7 +69,7 @@ export interface GpuUsers {
 
 /** A simulated user's job that requests dedicated CPUs or memory. */
 export interface ResourceJob {
-  /** Absent until the command has taken its lock. */
+  /** The job's node and lock, once the command has taken the lock. */
   running?: { readonly target: WorldNode; readonly lockId: number };
 }
 
@@ -161,13 +161,13 @@ export function drawScenario(
 }
 
 interface CheckHooks {
-  /** Called each time that a daemon has handled an event. */
+  /** The hook that runs each time that a daemon has handled an event. */
   readonly onStep?: StepObserver;
-  /** Called once per simulated second. */
+  /** The hook that runs once per simulated second. */
   readonly onSecond?: () => void;
-  /** Called three ticks after all faults have been repaired. */
+  /** The hook that runs three ticks after all faults have been repaired. */
   readonly onSettled?: () => void;
-  /** Called when no job has run for a while. */
+  /** The hook that runs when no job has run for a while. */
   readonly onIdle?: () => void;
   readonly onEnd?: () => void;
 }

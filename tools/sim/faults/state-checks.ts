@@ -18,8 +18,8 @@ const TICK_LONGEST_MS = 1650;
 /** The maximum transit time of a load report: the packet delay plus two late timers. */
 const TRANSIT_MS = 10;
 /**
- * A load report rounds the load to steps of 1/64 of a process. It rounds large loads more coarsely,
- * to nine significant bits.
+ * The step to which a load report rounds the load: 1/64 of a process. It rounds large loads more
+ * coarsely, to nine significant bits.
  */
 const LOAD_STEP = 1 / 64;
 const LOAD_PRECISION = 1 / 256;
@@ -83,7 +83,10 @@ function matchesLatestReport(entry: PeerEntry, { daemon }: WorldNode): boolean {
  * indirectly.
  */
 const HOPS_MAX = 3;
-/** A report encodes its age in steps of 4 ms, and timers fire up to 1 ms late. */
+/**
+ * The allowance per hop for rounding. A report encodes its age in steps of 4 ms, and timers fire up
+ * to 1 ms late.
+ */
 const ROUNDING_MS = 8;
 /** The longest time for which the `stall` fault freezes a daemon. */
 const STALL_MS_MAX = 2000;
@@ -186,10 +189,13 @@ export const checkReservations: Check = ({ world, scenario, reportViolation }) =
   };
 };
 
-/** On a healthy network, jitter reorders only packets that are sent within this time. */
+/** The longest time between two packets that jitter can reorder on a healthy network. */
 const JITTER_MS_MAX = 1;
 
-/** If a STATE packet overtakes a RESERVE, the job also has a placeholder until the next tick. */
+/**
+ * Counts the placeholders whose RESERVE was overtaken by a STATE packet. Such a job has both a
+ * reservation and a placeholder until the next tick.
+ */
 function countOvertaken(entries: readonly { job: number; reservedMs: number }[]): number {
   const arrivalsMs = entries.filter(({ job }) => job >= 0).map(({ reservedMs }) => reservedMs);
   return entries.filter(
@@ -198,7 +204,7 @@ function countOvertaken(entries: readonly { job: number; reservedMs: number }[])
   ).length;
 }
 
-/** Decaying loads below this threshold are too small to appear in a report. */
+/** The threshold below which decaying loads are too small to appear in a report. */
 const NEGLIGIBLE_LOAD = 1 / 128;
 
 /**

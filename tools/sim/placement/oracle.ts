@@ -9,13 +9,16 @@ import { type HostSpec, type JobSpec, SYSTEM_MEMORY_FRACTION } from '../host.ts'
 import type { PlacementStrategy } from './placers.ts';
 
 /**
- * Neither variant wins on all workloads, so the reference is the better of the two. The first chooses
- * the node on which the job finishes first, which crowds the fast nodes of a busy cluster. The second
- * does so only among the nodes where the job delays others least.
+ * The two variants of the oracle. Neither wins on all workloads, so the reference is the better of
+ * the two. The first chooses the node on which the job finishes first, which crowds the fast nodes
+ * of a busy cluster. The second does so only among the nodes where the job delays others least.
  */
 export const oracleStrategies = [createOracle(0), createOracle(1e6)] as const;
 
-/** @param delayWeight How much a delay to other jobs counts, relative to the job's own run time. */
+/**
+ * Creates a strategy that places jobs with full knowledge of every node's remaining work.
+ * @param delayWeight How much a delay to other jobs counts, relative to the job's own run time.
+ */
 function createOracle(delayWeight: number): PlacementStrategy {
   return {
     name: 'oracle',

@@ -147,7 +147,8 @@ interface JobOutcome {
   readonly startedMs: number;
   readonly finishedMs: number;
   /**
-   * `lost` means that the job's node died, and `refused` that no node was eligible and reachable.
+   * The job's outcome. `lost` means that the job's node died, and `refused` that no node was
+   * eligible and reachable.
    */
   readonly status: 'done' | 'lost' | 'refused';
   /** For each connection attempt to a dead node, how long that node had been dead. */
@@ -160,7 +161,7 @@ interface JobOutcome {
  */
 const REMOTE_START_MS = 200;
 const LOCAL_START_MS = 5;
-/** A dead node does not refuse connections, so ssh gives up only after this timeout. */
+/** The timeout after which ssh gives up on a dead node, which does not refuse connections. */
 const CONNECT_TIMEOUT_MS = 3000;
 const ATTEMPTS_MAX = 5;
 

@@ -25,8 +25,8 @@ interface Criterion {
   readonly unit: string;
   readonly getValue: (run: RunResult) => number;
   /**
-   * If set, the criterion is a ratio: dsh's result on `workload` divided by a baseline result. This
-   * function returns the names of the baseline's workload and strategy.
+   * Returns the names of the workload and strategy that serve as the baseline for `workload`. If
+   * this is set, the criterion is a ratio: dsh's result on `workload` divided by the baseline's.
    */
   readonly baseline?: (workload: string) => readonly [string, string];
   readonly goals: readonly (readonly [workload: string, goal: Goal])[];
