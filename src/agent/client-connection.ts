@@ -14,11 +14,11 @@ import { createFrameLink, type FrameLink } from '../os/streams/frame-link.ts';
 import { logUnexpectedError } from './log.ts';
 import { type JobRequest, parseRequest } from './request.ts';
 
-/** A client that has sent no request within this time is disconnected. */
+/** How long a client may take to send its request before it is disconnected. */
 const REQUEST_TIMEOUT_MS = 10_000;
 /**
- * The agent delays its HELLO frame until its first reply, but by no more than this time. The
- * client's timeout for HELLO is much longer.
+ * The longest time for which the agent delays its HELLO frame while it waits for its first reply.
+ * The client's timeout for HELLO is much longer.
  */
 const HELLO_DELAY_MS_MAX = 1000;
 
@@ -27,10 +27,13 @@ export class ClientConnection {
   readonly #socket: Socket;
   readonly #services: Services;
   readonly #link: FrameLink;
-  /** When it is `done`, the agent sends no more frames. The client may still run the command locally. */
+  /**
+   * The stage that the connection has reached. When it is `done`, the agent sends no more frames.
+   * The client may still run the command locally.
+   */
   #phase: 'hello' | 'request' | 'command' | 'done' = 'hello';
   #isHelloSent = false;
-  /** Limits first the wait for the request, and then the delay of HELLO. */
+  /** The timer that limits first the wait for the request, and then the delay of HELLO. */
   #timer: NodeJS.Timeout;
   #command: Command | undefined;
   #waker: ClientWaker | undefined;
@@ -53,7 +56,10 @@ export class ClientConnection {
     this.#timer = setTimeout(() => this.#link.destroy(), REQUEST_TIMEOUT_MS);
   }
 
-  /** Returns undefined if the client has sent none. dshctl's queries must not keep the agent alive. */
+  /**
+   * Returns the client's command, or undefined if it has sent none. dshctl's queries must not keep
+   * the agent alive.
+   */
   getCommand(): Command | undefined {
     return this.#command;
   }

@@ -9,11 +9,14 @@ import { orUndefined } from '../core/result.ts';
 import { type Frame, isFinalFrame } from '../core/wire/frame.ts';
 import { readProcess, signalProcess } from '../os/processes/process-tree.ts';
 
-/** Follows the frames of one client. */
+/** The waker of one client, which follows that client's frames. */
 export interface ClientWaker {
   onFrameToClient(frame: Frame): void;
   onFrameFromClient(frame: Frame): void;
-  /** Call it when the client has disconnected, because its PID may then be reused. */
+  /**
+   * Stops trying to continue the client. Call it when the client has disconnected, because its PID
+   * may then be reused.
+   */
   cancel(): void;
 }
 

@@ -20,11 +20,11 @@ export interface Lifetime {
 export const LONG_IDLE_MS = 600_000;
 const IDLE_TIMEOUT_MS = 10 * 3_600_000;
 /**
- * Without a channel there is nothing worth keeping. This matters in a sandbox with a private /tmp,
- * where every command starts a new agent.
+ * How long an idle agent stays if it has no channel, and so nothing worth keeping. This matters in
+ * a sandbox with a private /tmp, where every command starts a new agent.
  */
 const IDLE_TIMEOUT_WITHOUT_CHANNELS_MS = 5000;
-/** Keeps the timeout within the range of a lease. */
+/** The longest idle timeout, which keeps it within the range of a lease. */
 const IDLE_TIMEOUT_MS_MAX = 365 * 86_400_000;
 const LOGINCTL_TIMEOUT_MS = 10_000;
 
@@ -100,13 +100,19 @@ export function watchInstallation(onRemoved: () => void): FSWatcher | undefined 
   );
 }
 
-/** Each sandbox, and each remote command that runs dsh, has an agent that would outlive it. */
+/**
+ * Returns whether the agent's mounts differ from those of init. Each sandbox, and each remote
+ * command that runs dsh, has an agent that would outlive it.
+ */
 async function isSandboxed(initMountsPath: string): Promise<boolean> {
   const initMounts = await readOrEmpty(initMountsPath);
   return initMounts !== '' && initMounts !== (await readOrEmpty('/proc/self/mountinfo'));
 }
 
-/** systemd-logind reports these two states for a user who has processes but no open session. */
+/**
+ * Returns whether the user has logged out. systemd-logind reports these two states for a user who
+ * has processes but no open session.
+ */
 async function hasLoggedOut(): Promise<boolean> {
   const argv = ['loginctl', 'show-user', '--property=State', String(process.getuid!())];
   const output = await readProgramOutput(argv, { timeout: LOGINCTL_TIMEOUT_MS });

@@ -7,6 +7,7 @@ import { normalizePath } from '../os/mounts/mount-table.ts';
 /** What the user has chosen for a command. */
 export interface LocalhostOption {
   /**
+   * How much to forward:
    * - `default`: forward what is safe, but for root only what is named.
    * - `caller`: forward what is safe, even for root.
    * - `node`: forward nothing.
@@ -21,7 +22,7 @@ export interface LocalhostOption {
 /** The first and the last port. */
 export type PortRange = readonly [number, number];
 
-/** ssh and DNS, which the node needs for itself. */
+/** The ports that are never forwarded: ssh and DNS, which the node needs for itself. */
 export const NODE_PORTS: readonly number[] = [22, 53];
 const PORT_MAX = 65_535;
 
@@ -65,7 +66,10 @@ function fail(item: string, reason: string): Result<never> {
   return { ok: false, reason: `invalid item '${item}' in --localhost or DSH_LOCALHOST: ${reason}` };
 }
 
-/** Shells do not expand `~` after `=` or a comma. */
+/**
+ * Makes a path absolute and expands a leading `~/`, because shells do not expand `~` after `=` or a
+ * comma.
+ */
 function toAbsolutePath(path: string, directory: string): string {
   const expanded = path.startsWith('~/') ? readUser().home + path.slice(1) : path;
   return normalizePath(resolve('/', directory, expanded));

@@ -48,7 +48,10 @@ function openFile(path: string): number {
   return openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0o600);
 }
 
-/** Writes synchronously, so that the last lines before a crash are kept. */
+/**
+ * Appends a line to the log. It writes synchronously, so that the last lines before a crash are
+ * kept.
+ */
 function write(level: string, message: string): void {
   if (!file?.levels.includes(level)) return;
   // Some messages quote a remote node, which must not be able to forge a line.

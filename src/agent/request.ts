@@ -21,7 +21,7 @@ import {
 } from '../core/wire/request.ts';
 import { type LocalhostOption, parseLocalhost } from './localhost-option.ts';
 
-/** Only this much of a command is searched for a compiler. */
+/** How much of a command is searched for a compiler. */
 const COMMAND_BYTES_MAX = 16_384;
 
 /** A client's request to run a command. */
@@ -32,12 +32,12 @@ export interface JobRequest
   readonly locality: Locality;
   /** The absolute paths from `--node-dir` and DSH_NODE_DIRS. */
   readonly nodeDirectories: readonly string[];
-  /** Those from `--node-dir` alone. */
+  /** The absolute paths from `--node-dir` alone. */
   readonly explicitNodeDirectories: readonly string[];
   /** The paths from `--allow` and DSH_ALLOW. Each starts with `/` or `~`. */
   readonly allowedPaths: readonly string[];
   readonly localhost: LocalhostOption;
-  /** From DSH_CACHE_SIZE. */
+  /** The limit of the node's disk cache, from DSH_CACHE_SIZE. */
   readonly cacheSizeBytes?: number | undefined;
   /** The remote shell program and its arguments. */
   readonly remoteShell: readonly string[];
@@ -47,7 +47,10 @@ export interface JobRequest
    * such as PATH and the ssh-agent socket. The command's own environment is part of `command`.
    */
   readonly environment: NodeJS.ProcessEnv;
-  /** See `findDependencyListing`. It starts with the compiler. */
+  /**
+   * The command line that lists a compilation's input files (`findDependencyListing`). It starts
+   * with the compiler.
+   */
   readonly dependencyListing?: readonly string[] | undefined;
 }
 
@@ -130,7 +133,9 @@ function overrideMakeFlags(command: Uint8Array): Uint8Array {
   return appendLaunchParameters(command, { environmentOverrides });
 }
 
-/** For a command that compiles, returns the arguments of one that only lists its input files. */
+/**
+ * Returns the arguments of a command that only lists this one's input files, if this one compiles.
+ */
 function findDependencyListing({ command }: Request): string[] | undefined {
   const argv = peekArguments(command, COMMAND_BYTES_MAX);
   return deriveDependencyListing(argv.map((argument) => Buffer.from(argument).toString()));
@@ -147,7 +152,10 @@ function resolvePaths(request: Request, paths: readonly string[]): string[] {
   );
 }
 
-/** A relative path starts at the working directory as the user knows it, with its symbolic links. */
+/**
+ * Returns the paths from `--allow` and DSH_ALLOW. A relative path starts at the working directory
+ * as the user knows it, with its symbolic links.
+ */
 function listAllowedPaths({ allowedPaths, allowVariable, command }: Request): string[] {
   const isRooted = (path: string): boolean => /^[/~]/.test(path);
   return [...allowedPaths, ...allowVariable.split(':').filter(isRooted)].map((path) =>

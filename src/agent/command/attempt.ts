@@ -12,7 +12,10 @@ import type { Invocation } from './invocation.ts';
 import type { PreparedNode } from './prepare-node.ts';
 import { type ReadyNode, relayCommand } from './relay-command.ts';
 
-/** An outage may begin after a command has exited, and must not hold back its status for the sake of `-v`. */
+/**
+ * The time limit for the traffic report. An outage may begin after a command has exited, and must
+ * not hold back its status for the sake of `-v`.
+ */
 const TRAFFIC_REPORT_TIMEOUT_MS = 3000;
 
 /** An attempt on a prepared node. Most methods perform the `CommandEffect` of their name. */
@@ -101,7 +104,10 @@ export class Attempt {
     );
   }
 
-  /** Afterwards, the attempt dispatches no events, which would be taken for those of the next one. */
+  /**
+   * Kills the job if it is still running, and releases the files. Afterwards, the attempt
+   * dispatches no events, which would be taken for those of the next one.
+   */
   release(): void {
     if (this.#isReleased) return;
     this.#isReleased = true;

@@ -52,7 +52,10 @@ export function startCommand(
     }
   }
 
-  /** An error in one command must not crash the agent, because all others would be lost too. */
+  /**
+   * Performs an effect, and dispatches its event or its failure. An error in one command must not
+   * crash the agent, because all others would be lost too.
+   */
   async function dispatchResult(perform: () => EffectResult): Promise<void> {
     try {
       const result = perform();

@@ -17,15 +17,15 @@ import { TIME_SCALE } from '../transport/time-scale.ts';
 import type { Invocation } from './invocation.ts';
 import type { PreparedNode } from './prepare-node.ts';
 
-/** A command that sees no GPU is told so only after this long, so that short ones stay quiet. */
+/** The delay before a command that sees no GPU is told so, which keeps short commands quiet. */
 const NOTICE_DELAY_MS = 10_000;
-/** A placement's list of GPUs is replaced if a login or an upload has taken longer than this. */
+/** The age at which a placement's list of GPUs is replaced, as after a slow login or upload. */
 const GPU_LIST_AGE_MS_MAX = 1000;
 
 /** The name and the ID of the account that each channel has logged in to. */
 const remoteUserNames = new WeakMap<Channel, readonly string[]>();
 
-/** Returns which GPUs a command sees that its client is about to run. */
+/** Returns the GPUs that a command will see when its client runs it. */
 export function planLocalGpus(invocation: Invocation, placement: ChosenNode): GpuVisibility {
   const { node, nodeGpus } = placement;
   if (!nodeGpus) return UNRESTRICTED;
@@ -34,7 +34,7 @@ export function planLocalGpus(invocation: Invocation, placement: ChosenNode): Gp
 }
 
 /**
- * Returns which GPUs a command sees that a runner is about to start. Never rejects.
+ * Returns the GPUs that a command will see when a runner starts it. Never rejects.
  *
  * @param preparationMs The time since the command was placed.
  */

@@ -53,7 +53,10 @@ export interface Invocation {
   readonly notifier: Notifier;
   readonly replay: ReplayBuffer;
   readonly traffic: TrafficMeter;
-  /** Present for a recipe command that may be rerun. */
+  /**
+   * The filter for the output of a recipe command that may be rerun, or undefined for other
+   * commands.
+   */
   readonly output: RecipeOutput | undefined;
 }
 

@@ -5,7 +5,10 @@ import type { Notifier } from '../notifier.ts';
 import type { Channel } from '../transport/channel.ts';
 import { runQuery, STDOUT_ONLY } from '../transport/query.ts';
 
-/** A failure is cached too, because every command would otherwise wait for the time limit. */
+/**
+ * The cached login environment of each channel's node. A failure is cached too, because every
+ * command would otherwise wait for the time limit.
+ */
 const logins = new WeakMap<Channel, Promise<LoginEnvironment>>();
 /** The checksums of each node's startup files at the last `refreshNodeLogin`. */
 const checksums = new WeakMap<Channel, string>();

@@ -31,7 +31,10 @@ export function createOutageReporter(
   };
 }
 
-/** Someone who passed --retry may expect dsh to move on, as it would only with a short lease. */
+/**
+ * Returns a hint on how long --retry waits for the node, or an empty string. Someone who passed
+ * --retry may expect dsh to move on, as it would only with a short lease.
+ */
 function getRetryHint(request: JobRequest): string {
   if (request.retries === 0 || request.isRecipe || request.leaseMs !== undefined) return '';
   return ` (--retry waits up to ${formatDuration(getLeaseMs(request))} for the node; see --lease)`;

@@ -4,7 +4,7 @@
  */
 import { decodeCommandFields } from '../../core/wire/command.ts';
 
-/** Follows one attempt, from the moment that START is sent. */
+/** The timeout of one attempt, which counts from the moment that START is sent. */
 export interface OutageTimeout {
   /** Records that the command has started, which is when the runner's own timer starts. */
   onStarted(): void;
@@ -13,7 +13,7 @@ export interface OutageTimeout {
   stop(): void;
 }
 
-/** Covers a login that fetches the real outcome. */
+/** The extra time after the limit, which covers a login that fetches the real outcome. */
 const GRACE_MS = 4000;
 /** The longest delay of `setTimeout`. Every lease is shorter. */
 const TIMER_MS_MAX = 2 ** 31 - 1;

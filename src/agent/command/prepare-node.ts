@@ -23,7 +23,9 @@ export interface PreparedNode {
   readonly placement: RunnerPlacement;
   readonly channel: Channel;
   readonly files: CommandFiles;
-  /** Absent for the local node, and with --no-mount or --sync. */
+  /**
+   * Which filesystems the node shares. Absent for the local node, and with --no-mount or --sync.
+   */
   readonly sharing?: FilesystemSharing;
 }
 
@@ -88,7 +90,10 @@ async function prepareWithoutMount(
   return 'reason' in files ? files : { placement, channel, files };
 }
 
-/** Like `prepareNode`, on an open channel. A `sharing` that is passed in has proved to be stale. */
+/**
+ * Prepares a remote node as `prepareNode` does, on an open channel. A `sharing` that is passed in
+ * has proved to be stale.
+ */
 export async function prepareRemoteNode(
   invocation: Invocation,
   { placement, channel, sharing: stale }: Omit<PreparedNode, 'files'>,

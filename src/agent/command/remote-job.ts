@@ -25,7 +25,7 @@ interface Launch {
 
 /** The handlers of a job. A final frame or `onLost` ends it. */
 interface Handlers extends RemoteJobHandlers {
-  /** Called if an outage outlasts the command's --timeout. */
+  /** Handles an outage that outlasts the command's --timeout. */
   onTimeout(): void;
 }
 

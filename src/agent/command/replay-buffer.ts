@@ -27,7 +27,10 @@ export interface ReplayBuffer {
 const FRAMES_MAX = 1000;
 const INPUT_OBSTACLE = 'it may have read input';
 const outputFrameTypes: readonly FrameType[] = ['data', 'eof'];
-/** A retry loses nothing by missing a ^Z and the `fg` that follows it. */
+/**
+ * The signals that do not rule out a retry, which loses nothing by missing a ^Z and the `fg` that
+ * follows it.
+ */
 const jobControlSignals: readonly number[] = [constants.signals.SIGTSTP, constants.signals.SIGCONT];
 
 /**

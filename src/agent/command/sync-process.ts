@@ -11,7 +11,7 @@ import { trackLastLine, waitForExit } from '../transport/ssh.ts';
 import type { TrafficMeter } from './traffic-meter.ts';
 
 interface RunningProgram {
-  /** Also the ID of its session and its process group. */
+  /** The program's process ID, which is also the ID of its session and its process group. */
   readonly pid: number;
   readonly environment: readonly string[];
   send(request: SyncRequest): void;
@@ -27,12 +27,12 @@ export interface SyncOptions {
   /** The command's `NAME=value` entries, because git's rules and dsh's limits depend on them. */
   readonly environment: readonly string[];
   readonly report: Reporter;
-  /** Gets the traffic of the dsh commands through which the program reaches the node. */
+  /** The meter for the traffic of the dsh commands through which the program reaches the node. */
   readonly traffic: TrafficMeter;
   readonly signal: AbortSignal;
 }
 
-/** Leaves room in a frame for characters of any width. */
+/** The maximum length of a message, which leaves room in a frame for characters of any width. */
 const MESSAGE_LENGTH_MAX = 1300;
 const IDLE_MS = 600_000;
 

@@ -34,7 +34,10 @@ interface Sync extends SyncTarget {
 }
 
 const WAIT_NOTICE_MS = 3000;
-/** With the caller's HOME, the runner would translate a directory below it. */
+/**
+ * The caller's environment variables that the command does not get. With the caller's HOME, the
+ * runner would translate a directory below it.
+ */
 const omittedVariables = new Set<string>(['HOME', ...softwareVariables]);
 
 /** The workspaces of the commands that are running. */

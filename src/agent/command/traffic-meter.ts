@@ -12,7 +12,7 @@ import { FAST_RTT_MS } from '../../core/fast-link.ts';
 import type { Notifier } from '../notifier.ts';
 import type { Channel } from '../transport/channel.ts';
 
-/** As many as `explainDelay` takes before its notice. */
+/** How many samples `explainComparison` takes before its notice: as many as `explainDelay` does. */
 const COMPARISON_SAMPLE_COUNT = 5;
 
 /** The meters that the commands of a whole session use, keyed by its ID. */
@@ -28,7 +28,10 @@ export class TrafficMeter {
   readonly #notifier: Notifier;
   #files = NO_TRAFFIC;
   #streams = NO_TRAFFIC;
-  /** The smallest measurement, because a transfer or a busy CPU can only inflate one. */
+  /**
+   * The link's round-trip time. It is the smallest measurement, because a transfer or a busy CPU
+   * can only inflate one.
+   */
   #rttMs = Infinity;
   #isExplained = false;
 

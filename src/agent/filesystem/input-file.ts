@@ -5,7 +5,9 @@
 import type { LaunchParameters } from '../../core/wire/command.ts';
 import type { JobRequest } from '../request.ts';
 
-/** Sending this much content along with the path costs next to nothing. */
+/**
+ * The size up to which a file's content is sent along with its path, which costs next to nothing.
+ */
 const SMALL_FILE_BYTES_MAX = 32 * 1024;
 
 /**

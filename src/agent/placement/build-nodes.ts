@@ -28,7 +28,7 @@ export function selectBuildNodes(
 }
 
 /**
- * For a command inside a queued job, replaces the local node's load with its CPU usage.
+ * Replaces the local node's load with its CPU usage, for a command inside a queued job.
  *
  * A build inside a queued job may use that job's CPUs, which count as load even while they are idle.
  * Its throttle would otherwise never find an idle CPU for a command that the running ones wait for.

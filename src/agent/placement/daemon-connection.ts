@@ -96,7 +96,10 @@ interface Reservations {
   readonly spares: Set<TrackedJob>;
 }
 
-/** A build tool that has another command ready starts it within this time. */
+/**
+ * How long a spare reservation is kept. A build tool that has another command ready starts it
+ * within this time.
+ */
 const SPARE_MS_MAX = 200;
 
 /**

@@ -225,12 +225,18 @@ async function keepLocal(link: DaemonLink, { only }: JobRequest, excluded: Reado
   return excluded.has(node) ? only : [node];
 }
 
-/** A query of dshctl is no job, so `handleRefusal` sends it to its node without a reservation. */
+/**
+ * Returns a refusal without asking the daemon. A query of dshctl is no job, so `handleRefusal`
+ * sends it to its node without a reservation.
+ */
 function skipPlacement({ only }: JobRequest): PlaceReply {
   return { op: 'refused', id: 0, reason: `cannot reach ${only[0]}` };
 }
 
-/** A detached job's age counts for its position in the queue, but not against its wait limit. */
+/**
+ * Returns the options with which a command waits in the daemon's queue. A detached job's age counts
+ * for its position in the queue, but not against its wait limit.
+ */
 function toQueueOptions({ wait, parent, jobAgeMs }: JobRequest, waitedMs: number): QueueOptions {
   return {
     ...wait!,

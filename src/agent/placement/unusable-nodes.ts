@@ -36,7 +36,7 @@ interface SkippedNodes {
   readonly isClusterWideFailure: boolean;
 }
 
-/** After this time, a node is tried again. */
+/** How long an unusable node is skipped before it is tried again. */
 const RETRY_AFTER_MS = 60_000;
 /** How many nodes must fail for the failure to count as cluster-wide. */
 const CLUSTER_WIDE_FAILURES = 3;

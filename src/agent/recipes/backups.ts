@@ -81,7 +81,10 @@ function withTemporaryPath(
   );
 }
 
-/** The export policy has permitted a change in that directory, but not wherever its path leads now. */
+/**
+ * Calls `use` with a backup's path, or throws if that no longer leads to the original directory.
+ * The export policy has permitted a change in that directory, but not wherever its path leads now.
+ */
 function inOriginalDirectory<T>(backup: Backup, use: (path: Buffer) => Promise<T>): Promise<T> {
   return withPinnedParent(backup, async (path, parent) => {
     const { dev, ino } = await parent.stat({ bigint: true });

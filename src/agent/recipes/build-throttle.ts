@@ -59,15 +59,19 @@ interface State {
   isPolling: boolean;
 }
 
-/** A node's load is averaged over about this long, so polling faster would gain nothing. */
+/**
+ * The interval at which the nodes are polled for idle CPUs. A node's load is averaged over about
+ * this long, so polling faster would gain nothing.
+ */
 const POLL_INTERVAL_MS = 1000;
 /**
- * The slots are recounted this often even if no command is queued, because nodes join and leave.
+ * The interval at which the slots are recounted even if no command is queued, because nodes join
+ * and leave.
  */
 const RECOUNT_INTERVAL_MS = 30_000;
 /**
- * While the local node is overloaded, idle CPUs count only once in this many polls. They are
- * probably waiting for its logins and files, and more commands would add to that work.
+ * The number of polls in which idle CPUs count only once while the local node is overloaded. They
+ * are probably waiting for its logins and files, and more commands would add to that work.
  */
 const OVERLOADED_POLLS = 15;
 

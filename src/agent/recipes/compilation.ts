@@ -11,7 +11,10 @@ import type { JobRequest } from '../request.ts';
 /** Commands wait for the list of headers, which saves them a few hundred round trips. */
 const LISTING_TIMEOUT_SECONDS = 5;
 const LISTINGS_MAX = 256;
-/** The agent must not change the directory itself, because a dead mount would block it. */
+/**
+ * The script that runs the preprocessor in the working directory, with a memory limit. The agent
+ * must not change the directory itself, because a dead mount would block it.
+ */
 const LISTING_SCRIPT = 'ulimit -v 4000000; cd "$0" && exec "$@"';
 
 const macroOptionPattern = /^-[DU]/;
@@ -38,8 +41,9 @@ export function predictInputs(
 }
 
 /**
- * The preprocessor runs outside the export policy, on files that a node may have written. So it gets
- * no variable that selects code to load, and no directory in which a crash could leave its input.
+ * Runs the preprocessor to list a compilation's input files. It runs outside the export policy, on
+ * files that a node may have written. So it gets no variable that selects code to load, and no
+ * directory in which a crash could leave its input.
  */
 async function listInputs(request: JobRequest, argv: readonly string[]): Promise<string[]> {
   const { command, directory, isRecipe } = request;
@@ -61,7 +65,10 @@ async function listInputs(request: JobRequest, argv: readonly string[]): Promise
   return parseDependencies(rule ?? '').map((path) => resolve(directory, path));
 }
 
-/** Returns the real path, or undefined for a wrapper such as ccache, which might have side effects. */
+/**
+ * Returns a compiler's real path, or undefined for a wrapper such as ccache, which might have side
+ * effects.
+ */
 async function findRealCompiler(program: string, request: JobRequest): Promise<string | undefined> {
   const directories = program.includes('/') ? [''] : (request.environment['PATH'] ?? '').split(':');
   for (const directory of directories) {

@@ -28,7 +28,10 @@ export interface RecipeOutput {
   restart(): Promise<void>;
 }
 
-/** Withheld output earns no credit, so it must fit into the flow control window. */
+/**
+ * The most output that is recorded. Withheld output earns no credit, so it must fit into the flow
+ * control window.
+ */
 const RECORDED_BYTES_MAX = STREAM_WINDOW_BYTES / 2;
 const DIFFERENCE = "the rerun's output differs from that of the lost attempt, so both are printed";
 
@@ -183,7 +186,7 @@ interface RepetitionFilter {
 interface RepetitionOptions {
   readonly isRedirected: boolean;
   grantCredit(bytes: number): void;
-  /** Called if the rerun's output differs, with the part that matched until then. */
+  /** Handles a rerun whose output differs, given the part that matched until then. */
   onDifference(withheld: Buffer): void;
 }
 

@@ -22,9 +22,12 @@ export interface WarmUps {
 type StartCommand = (request: JobRequest, onFrame: (frame: Frame) => void) => void;
 
 const TIMEOUT_MS = 120_000;
-/** Warm-ups share the local node's link, so more of them would only delay the first. */
+/**
+ * The most warm-ups that run at once. They share the local node's link, so more of them would only
+ * delay the first.
+ */
 const CONCURRENT_MAX = 8;
-/** After a warm-up that could not start, the node is left alone for this long. */
+/** How long a node is left alone after a warm-up that could not start. */
 const RETRY_AFTER_MS = 10_000;
 
 /**

@@ -4,11 +4,11 @@ import { tryLoadAddon } from './addon.ts';
 
 /** A Unix socket that was bound for a remote command. It does not listen yet. */
 export interface BoundSocket {
-  /** 0 for a process that has outlived its command. */
+  /** The ID of the command, or 0 for a process that has outlived its command. */
   readonly commandId: number;
   /** The socket file's `DEVICE:INODE`. */
   readonly fileId: string;
-  /** The receiver must close it, or listen on it. */
+  /** The socket's descriptor, which the receiver must close or listen on. */
   readonly descriptor: number;
 }
 

@@ -15,7 +15,10 @@ import type { Addon } from '../../os/addon.ts';
 import { getDescriptor } from '../../os/streams/descriptor.ts';
 
 const MSG_PEEK = 2;
-/** No signal follows once a congested client has room again, or the agent has descriptors again. */
+/**
+ * The interval between retries, because no signal follows once a congested client has room again,
+ * or the agent has descriptors again.
+ */
 const RETRY_MS = 1000;
 const LISTENER_FRAME = encodeFrame(CLIENT_JOB, { type: 'listener' });
 
@@ -72,7 +75,7 @@ function parkListener(server: Server): ParkedListener | undefined {
   return { addon, receiver };
 }
 
-/** Returns false if the client cannot take the listener now. */
+/** Sends the listener to the client. Returns false if the client cannot take the listener now. */
 function sendListener(parked: ParkedListener, client: Socket | undefined): boolean {
   // The frame bypasses the stream, so it must not land inside one that is partly written.
   if (!client?.writable || client.writableLength > 0) return false;

@@ -12,7 +12,10 @@ import type { SocketCommand } from './request-context.ts';
 import type { SocketForwarding } from './socket-forwarding.ts';
 import { MESSAGE_CHARACTERS_MAX } from './socket-stream.ts';
 
-/** A command that retries or scans must not flood its own output. */
+/**
+ * The most notices for one command, because one that retries or scans must not flood its own
+ * output.
+ */
 const NOTICES_MAX = 20;
 
 /** Describes a command to socket forwarding. Each notice is shown once. */
@@ -57,13 +60,19 @@ export function createSocketCommand(
 export interface CommandSockets {
   /** Waits until the node is ready, and returns what the runner must know. */
   getLaunchParameters(): Promise<LaunchParameters>;
-  /** See `SocketForwarding.watchConnections`. */
+  /**
+   * Returns a promise that resolves when the command's connections have closed, if it has any
+   * (`SocketForwarding.watchConnections`).
+   */
   watch(): Promise<unknown> | undefined;
   /** Returns whether `close` is waiting for connections. */
   isDraining(): boolean;
-  /** See `SocketForwarding.resetConnections`. */
+  /** Resets the command's connections (`SocketForwarding.resetConnections`). */
   reset(): void;
-  /** See `SocketForwarding.removeCommand`. Idempotent. */
+  /**
+   * Ends the command's access and closes its listeners (`SocketForwarding.removeCommand`).
+   * Idempotent.
+   */
   close(): Promise<void>;
 }
 
@@ -111,7 +120,10 @@ export function joinSockets(
   };
 }
 
-/** SSH_AUTH_SOCK is normally the node's, unless the user has named the local one. */
+/**
+ * Returns what the runner must know about a command's socket forwarding. SSH_AUTH_SOCK is normally
+ * the node's, unless the user has named the local one.
+ */
 function toLaunchParameters(command: SocketCommand): LaunchParameters {
   if (command.option.paths.length === 0) return { forwardsSockets: true };
   const { paths, sshAgentPath = '' } = command.getPolicy();

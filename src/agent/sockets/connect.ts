@@ -58,7 +58,10 @@ async function connectToPort(
   return socket;
 }
 
-/** Opens the file only once, because the node can replace any link on the way to it. */
+/**
+ * Connects to a Unix socket, if the policy permits that. Opens the file only once, because the node
+ * can replace any link on the way to it.
+ */
 async function connectToPath(request: SocketRequest, context: RequestContext): Promise<Socket> {
   const policy = await resolveNamedPaths(context.policy);
   const file = await withMountLock(request.path, () => open(request.path, O_PATH));
@@ -84,7 +87,10 @@ async function connectToPath(request: SocketRequest, context: RequestContext): P
   }
 }
 
-/** A named link stands for its target only in directories where the node cannot have planted it. */
+/**
+ * Returns the policy with the targets of its named links added. A named link stands for its target
+ * only in directories where the node cannot have planted it.
+ */
 async function resolveNamedPaths(policy: SocketPolicy): Promise<SocketPolicy> {
   const targets = policy.paths.map(async (path) => {
     const isInRun = isWithin(path, '/run') && !isWithin(path, MEDIA_DIRECTORY);

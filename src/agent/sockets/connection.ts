@@ -116,7 +116,10 @@ class Sink {
     return this.#deliveredBytes;
   }
 
-  /** Returns false if the node has exceeded its credit, or has already finished. */
+  /**
+   * Writes the node's bytes to the socket. Returns false if the node has exceeded its credit, or
+   * has already finished.
+   */
   write(bytes: Uint8Array): boolean {
     this.#receivedBytes += bytes.length;
     const exceedsCredit = this.#receivedBytes - this.#creditedBytes > STREAM_WINDOW_BYTES;

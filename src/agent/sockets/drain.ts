@@ -3,7 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ForwardedConnection } from './connection.ts';
 import type { SocketStream } from './socket-stream.ts';
 
-/** Without progress for this long and a round trip, the local peer is not reading. */
+/**
+ * The time without progress, plus a round trip, after which the local peer counts as not reading.
+ */
 const STALL_MS = 500;
 
 /**

@@ -11,9 +11,12 @@ export interface LoopbackAlias {
   readonly name: string;
 }
 
-/** Ad blockers list a hundred thousand names, which need not resolve. */
+/**
+ * The most aliases that are used. Ad blockers list a hundred thousand names, which need not
+ * resolve.
+ */
 const ALIASES_MAX = 1000;
-/** Debian gives each host's own name this address, so it stays the node's. */
+/** The address that Debian gives each host's own name, and that therefore stays the node's. */
 const HOST_NAME_ADDRESS = '127.0.1.1';
 const standardName = /^(?:localhost|ip6-localhost|ip6-loopback)$/;
 
@@ -29,7 +32,10 @@ export function listLoopbackAliases(): readonly LoopbackAlias[] {
   return cached.aliases;
 }
 
-/** Omits the local host name, because ssh and UDP would then reach the remote node under that name. */
+/**
+ * Returns the loopback aliases in a line of `/etc/hosts`. Omits the local host name, because ssh
+ * and UDP would then reach the remote node under that name.
+ */
 function parseLine(line: string): LoopbackAlias[] {
   const [address = '', ...names] = line.replace(/#.*/, '').trim().split(/\s+/);
   const isLoopback = address.startsWith('127.') || address === '::1';

@@ -21,7 +21,10 @@ export function createOrderedSender(
   const waiting: [number, Frame][] = [];
   let waitingBytes = 0;
 
-  /** All frames that are queued during one flush share the next one. */
+  /**
+   * Sends the waiting frames, each after a flush of the invalidations. All frames that are queued
+   * during one flush share the next one.
+   */
   async function sendWaitingFrames(): Promise<void> {
     while (waiting.length > 0) {
       const count = waiting.length;

@@ -14,7 +14,10 @@ export interface PortOwner {
   findRootPid(): number | undefined;
 }
 
-/** `private` is another job's unpublished port, and `shared` any other on which something listens. */
+/**
+ * How a local port is in use. `private` is another job's unpublished port, and `shared` any other
+ * on which something listens.
+ */
 export type PortUse = 'free' | 'shared' | 'private';
 
 /** Lower UIDs belong to system services (login.defs(5)). */
@@ -70,7 +73,10 @@ export function createPortClassifier(
   };
 }
 
-/** Returns no PIDs for another user's socket. */
+/**
+ * Returns the PIDs of the process that holds a socket and of its ancestors, or none for another
+ * user's socket.
+ */
 function listHolderAndAncestors(inode: string): number[] {
   const holder = listNumericNames('/proc')
     .map(Number)

@@ -19,20 +19,26 @@ export interface SocketCommand {
    * its error when this resolves.
    */
   onRefusal(target: number | string): Promise<void>;
-  /** Present if the command is part of a detached or batch job. */
+  /**
+   * Classifies a local port for the command's job. Present if the command is part of a detached or
+   * batch job.
+   */
   readonly classifyPort?: (port: number) => Promise<PortUse>;
   /** Whether only the ports that `option` names appear on the local node. */
   readonly hasPrivatePorts?: boolean;
-  /** Called when a connection is forwarded, before any data flows. */
+  /** Records that a connection is being forwarded, before any data flows. */
   onConnection?(): void;
 }
 
 /** The context of one request. */
 export interface RequestContext extends SocketCommand {
   readonly policy: SocketPolicy;
-  /** Aborted when the node withdraws the request, or the command ends. This closes a listener. */
+  /**
+   * A signal that is aborted when the node withdraws the request, or the command ends. This closes
+   * a listener.
+   */
   readonly signal: AbortSignal;
-  /** For a listener: forwards a connection that it has accepted. */
+  /** Forwards a connection that a listener has accepted. */
   accept(socket: Socket): void;
 }
 

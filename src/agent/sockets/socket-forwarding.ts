@@ -26,7 +26,10 @@ export interface SocketForwarding extends Pick<SocketStream, 'obstacle' | 'destr
    * rejects if the stream closes first.
    */
   removeCommand(commandId: number): Promise<void>;
-  /** If a command has connections, returns a promise that resolves when they have closed. */
+  /**
+   * Returns a promise that resolves when a command's connections have closed, or undefined if it
+   * has none.
+   */
   watchConnections(commandId: number): Promise<unknown> | undefined;
   /** Resets a command's connections, so that nothing more from it has an effect. */
   resetConnections(commandId: number): void;
@@ -43,11 +46,17 @@ interface State {
   readonly listenOnPort: ReturnType<typeof createTcpListeners>;
   readonly unixListeners: UnixListeners;
   lastAcceptedId: number;
-  /** Includes withdrawn requests, which can hold a descriptor until their handler returns. */
+  /**
+   * The number of requests that are being handled. It includes withdrawn ones, which can hold a
+   * descriptor until their handler returns.
+   */
   unansweredCount: number;
 }
 
-/** Bounds the descriptors that one node can make the agent hold. */
+/**
+ * The most sockets that are forwarded at once, which bounds the descriptors that one node can make
+ * the agent hold.
+ */
 const SOCKETS_MAX = 4096;
 const TOO_MANY_SOCKETS = `cannot forward more than ${SOCKETS_MAX} sockets at once; run the command locally`;
 

@@ -18,7 +18,10 @@ export interface SocketStream extends Pick<FrameLink, 'send' | 'destroy'> {
   readonly closed: AbortSignal;
 }
 
-/** Flow control keeps the queue far below this, unless a node asks for data without reading it. */
+/**
+ * The amount of queued data at which the stream is closed. Flow control keeps the queue far below
+ * this, unless a node asks for data without reading it.
+ */
 const QUEUED_BYTES_MAX = 1024 * 1024 * 1024;
 /** The most characters of a message that contains text from the node. */
 export const MESSAGE_CHARACTERS_MAX = 1000;

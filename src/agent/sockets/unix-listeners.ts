@@ -82,7 +82,10 @@ async function listenOn({ descriptor }: BoundSocket, context: RequestContext): P
   else context.signal.addEventListener('abort', () => server.close());
 }
 
-/** The remote server takes every client for this user, as in PostgreSQL's peer authentication. */
+/**
+ * Forwards a connection from this user or root, and closes any other. The remote server takes every
+ * client for this user, as in PostgreSQL's peer authentication.
+ */
 function acceptIfOwner(socket: Socket, context: RequestContext): void {
   socket.on('error', () => {});
   const uid = readPeerUid(socket);

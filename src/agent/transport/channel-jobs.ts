@@ -16,8 +16,8 @@ interface ChannelJobs {
 /** The functions that receive a job's frames, or learn that it is lost. */
 export interface RemoteJobHandlers extends LeaseHolder {
   /**
-   * Called for each frame that the runner sends about the job. No handler is called after the
-   * _final frame_, which reports the job's outcome.
+   * Handles each frame that the runner sends about the job. No handler is called after the _final
+   * frame_, which reports the job's outcome.
    */
   onFrame(frame: Frame): void;
 }

@@ -32,6 +32,8 @@ export class ChannelPool {
   readonly #shutdown = new AbortController();
 
   /**
+   * Creates an empty pool.
+   *
    * @param timeoutMs How long a command that could run elsewhere waits for a login.
    * @param idleLeaseMs How long an outage an idle channel survives.
    * @param onConfigChange Called when a name may have come to mean another host.
@@ -91,7 +93,7 @@ export class ChannelPool {
     await Promise.all([...this.#openChannels].map(({ closed }) => closed));
   }
 
-  /** Like `close`, but first waits until `isInUse` is false. */
+  /** Closes all channels once `isInUse` is false. */
   async closeWhenUnused(): Promise<void> {
     while (this.isInUse() && !this.#shutdown.signal.aborted) await sleep(HEARTBEAT_MS);
     await this.close();

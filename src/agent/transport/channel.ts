@@ -30,7 +30,10 @@ export interface Channel
   close(reason: string): void;
 }
 
-/** More than a login takes, even through a jump host. */
+/**
+ * The round trips that are added to the time limit for a login, which takes fewer even through a
+ * jump host.
+ */
 const LOGIN_ROUND_TRIPS = 30;
 
 /**
@@ -101,7 +104,7 @@ function createChannel(transport: Transport, idleLeaseMs: number): NewChannel {
     onHello = resolve;
   });
 
-  /** Job number 0 marks frames about the channel itself. */
+  /** Routes a frame from the runner. Job number 0 marks frames about the channel itself. */
   function onFrame(number: number, frame: Frame): void {
     connection.recordFrame(frame);
     if (number === 0 && frame.type === 'hello') onHello(frame.version);

@@ -21,7 +21,10 @@ export interface Compression {
 }
 
 const CONFIG_TIMEOUT_MS = 5000;
-/** No command waits for this query, and it matters most on a host that is busy. */
+/**
+ * The time limit for asking the kernel for the round-trip time. No command waits for this query,
+ * and it matters most on a host that is busy.
+ */
 const KERNEL_TIMEOUT_MS = 30_000;
 
 /** Returns a setting that follows the target's estimate until `decide` has resolved. */
@@ -56,9 +59,9 @@ async function isDistant(target: SshTarget, sshPid: number | undefined): Promise
 }
 
 /**
- * Asks the kernel for the round-trip time of a process's TCP connection. Unlike dsh's own samples,
- * that includes no wait for a CPU. It is unknown behind a proxy or a tunnel on localhost, and
- * without ss(8).
+ * Returns whether a process's TCP connection is fast, by the round-trip time that the kernel
+ * reports. Unlike dsh's own samples, that includes no wait for a CPU. It is unknown behind a proxy
+ * or a tunnel on localhost, and without ss(8).
  */
 async function hasFastConnection(pid: number): Promise<boolean> {
   const argv = ['ss', '-tinp', 'not dst 127.0.0.0/8 and not dst [::1]'];

@@ -52,7 +52,10 @@ type MonitoredTransport = Omit<
 type SendFrame = (frame: Frame) => void;
 
 const RTT_SAMPLES_MIN = 3;
-/** A wait for a CPU looks like a slightly slow link, where more samples cost little. */
+/**
+ * The time to spend on sampling the round-trip time, beyond the minimum number of samples. A wait
+ * for a CPU looks like a slightly slow link, where more samples cost little.
+ */
 const RTT_SAMPLING_MS = 60;
 const RTT_MS_MAX = 3000;
 

@@ -11,14 +11,20 @@ import type { Transport } from './transport.ts';
 
 /** The idle state of one connection. */
 export interface Dormancy {
-  /** Call it in each heartbeat interval without leases. Stops the transport if the idle lease has expired. */
+  /**
+   * Counts an idle interval, and stops the transport if the idle lease has expired. Call it in each
+   * heartbeat interval without leases.
+   */
   onIdleInterval(): void;
   /** Makes the transport stop when it would become dormant. */
   retire(): void;
   isRetired(): boolean;
   /** Records that a command uses the connection. */
   recordUse(): void;
-  /** See `Connection.wake`. Concurrent calls share one login. */
+  /**
+   * Prepares the connection for a command, as `Connection.wake` describes. Concurrent calls share
+   * one login.
+   */
   wake(timeoutMs: number): Promise<boolean>;
 }
 

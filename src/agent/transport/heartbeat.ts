@@ -9,14 +9,17 @@ import { type FrameType, HEARTBEAT_MS } from '../../core/wire/frame.ts';
 import { succeedsWithin } from '../timeout.ts';
 import { TIME_SCALE } from './time-scale.ts';
 
-/** Frequent enough to keep the connection in the tables of routers and firewalls. */
+/**
+ * The heartbeat interval of a dormant connection, which is short enough to keep it in the tables of
+ * routers and firewalls.
+ */
 export const DORMANT_HEARTBEAT_MS = 60_000 * TIME_SCALE;
-/** An outage begins after this much silence, or when ssh exits. */
+/** The silence after which an outage begins, unless ssh exits first. */
 export const OUTAGE_SILENCE_MS = 4000;
 const RECENT_MS = 2 * HEARTBEAT_MS;
 /**
- * A heartbeat renews the lease only as of the previous echo (`frame.ts`), which may itself predate
- * an outage. So after a late echo, this many heartbeats follow without a pause.
+ * How many heartbeats follow a late echo without a pause. A heartbeat renews the lease only as of
+ * the previous echo (`frame.ts`), which may itself predate an outage.
  */
 const CATCH_UP_COUNT = 2;
 

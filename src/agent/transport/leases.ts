@@ -21,11 +21,14 @@ export const SHORT_LEASE_MS = 15_000;
 
 /** The functions through which a lease's holder follows an outage. */
 export interface LeaseHolder {
-  /** Called when an outage begins and when it ends. */
+  /** Handles the beginning and the end of an outage. */
   onConnectionChange?(isConnected: boolean): void;
-  /** Called with a problem that prolongs the outage, and that the user may be able to fix. */
+  /** Handles a problem that prolongs the outage, and that the user may be able to fix. */
   onProblem?(message: string): void;
-  /** Called if the lease expires or the channel closes before the lease is released. */
+  /**
+   * Handles the loss of the lease, which has expired or whose channel has closed before its
+   * release.
+   */
   onLost(reason: string): void;
 }
 

@@ -26,7 +26,7 @@ interface ListenerOptions {
   onConnection(socket: Socket): void;
   /** Returns the time until the next call, or undefined if the listener should close. */
   onPoll(): number | undefined;
-  /** Called once, when clients can no longer connect. */
+  /** Handles the closing of the listener. It is called once, when clients can no longer connect. */
   onClose(): void;
 }
 

@@ -11,7 +11,10 @@ import type { SshTarget } from './ssh.ts';
 type LoginResult = Promise<LoginExit | undefined>;
 type AttemptOptions = Omit<LoginOptions, 'timeoutMs'>;
 
-/** When a transport closes, its ssh normally exits within one round trip of its local end. */
+/**
+ * How long to wait for ssh and the local end to both exit. When a transport closes, its ssh
+ * normally exits within one round trip of its local end.
+ */
 export const CLOSE_GRACE_MS = 500;
 const CREDENTIAL_VARIABLES = ['SSH_AUTH_SOCK', 'KRB5CCNAME'];
 
@@ -33,6 +36,8 @@ export class LoginSet {
   #isRemoteEndGone = false;
 
   /**
+   * Creates a set that has no logins yet.
+   *
    * @param id The ID of the transport.
    * @param timeoutMs How long each login may take.
    */

@@ -45,13 +45,14 @@ export interface Login {
 /** How a login has ended. */
 export interface LoginExit {
   /**
+   * The cause of the exit:
    * - `gone`: the host that started the remote end says that it no longer exists.
    * - `other-host`: the name has led to another host, such as another member of a login pool.
    * - `rejected`: authentication has failed, or the remote end is running but dshexec cannot.
    * - `failed`: anything else, such as a network error.
    */
   readonly kind: 'gone' | 'other-host' | 'rejected' | 'failed';
-  /** One line. */
+  /** Why the login has ended, in one line. */
   readonly reason: string;
   /** Whether nothing has responded, which may mean that only the remote end hangs. */
   readonly hasTimedOut?: boolean;
@@ -82,8 +83,9 @@ const NOISE_BYTES_MAX = 65_536;
 const endedSlurmJobPattern = /^srun: .*(?:expired|invalid job|already complet)/i;
 
 /**
- * Like `listLoginMethods`. If the configuration has changed, the route of the first login comes
- * first. The new one may still lead to the same host, as after a change of its address.
+ * Returns the ways to log in to a target, as `listLoginMethods` does. If the configuration has
+ * changed, the route of the first login comes first. The new one may still lead to the same host,
+ * as after a change of its address.
  */
 export async function listMethods(
   { remoteShell, destination, environment, origin }: SshTarget,

@@ -49,10 +49,13 @@ interface ScanningAgent {
   readonly environment: NodeJS.ProcessEnv;
 }
 
-/** By default, sshd starts to drop connections when ten are unauthenticated. */
+/**
+ * The most concurrent logins for stopping orphans. By default, sshd starts to drop connections when
+ * ten are unauthenticated.
+ */
 const LOGINS_MAX = 4;
 const SCAN_INTERVAL_MS = 600_000;
-/** An orphan whose node stays unreachable is forgotten after a week. */
+/** The age at which an orphan whose node stays unreachable is forgotten. */
 const ORPHAN_AGE_MS_MAX = 7 * 86_400_000;
 
 /**
@@ -102,7 +105,10 @@ export function createTransportRecords(socketPath: string, timeoutMs: number): T
   };
 }
 
-/** Returns the destination of an orphan that remains because its node is unreachable. */
+/**
+ * Stops a record's remote end and removes the record, if it is an orphan. Returns the destination
+ * of an orphan that remains because its node is unreachable.
+ */
 async function stopIfOrphaned(path: string, agent: ScanningAgent): Promise<string | undefined> {
   const file = await open(path, 'r+');
   try {

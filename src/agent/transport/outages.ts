@@ -55,7 +55,10 @@ export class OutageTracker {
     this.#informHolders();
   }
 
-  /** During an outage, ends the expired leases. Reconnects if any remain, or else stops the transport. */
+  /**
+   * Ends the expired leases during an outage. Reconnects if any remain, or else stops the
+   * transport.
+   */
   enforceLeases(silenceMs: number): void {
     if (this.#isConnected) return;
     this.#leases.expire(silenceMs, this.#lastError);

@@ -6,12 +6,15 @@ import type { LoginExit } from './login.ts';
 import { TIME_SCALE } from './time-scale.ts';
 
 /**
- * A login that gets no reply waits for TCP's retransmissions, which become ever rarer. So a second
- * one starts after this time. The first is left running, because it may merely be slow.
+ * The time after which a second login starts, because one that gets no reply waits for TCP's
+ * retransmissions, which become ever rarer. The first is left running, because it may merely be
+ * slow.
  */
 const OVERLAP_AFTER_MS = 5000;
 const PENDING_LOGINS_MAX = 2;
-/** After a network error, the delay is this fraction of the outage so far, within these bounds. */
+/**
+ * The delay after a network error, as a fraction of the outage so far. The bounds below limit it.
+ */
 const DELAY_PER_OUTAGE = 1 / 120;
 const DELAY_MS_MIN = 1000;
 const DELAY_MS_MAX = 30_000;

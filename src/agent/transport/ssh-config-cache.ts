@@ -11,7 +11,10 @@ import { isSsh } from '../../ssh/remote-shell.ts';
 import { readUser } from '../../os/user.ts';
 import type { SshTarget } from './ssh.ts';
 
-/** For the changes that inotify misses, such as an edit on another NFS client, or a `Match exec`. */
+/**
+ * The interval at which the cache expires, for the changes that inotify misses, such as an edit on
+ * another NFS client, or a `Match exec`.
+ */
 const EXPIRY_MS = 600_000;
 const QUERY_TIMEOUT_MS = 5000;
 /** Matches the paths that `ssh -v` reports to have read, or to have looked for. */

@@ -40,7 +40,10 @@ export interface TransportContext {
   readonly records: TransportRecords;
 }
 
-/** When ssh reports that the remote end is gone, its last packets may still bring a better reason. */
+/**
+ * The delay before the transport stops when ssh reports that the remote end is gone, because its
+ * last packets may still bring a better reason.
+ */
 const LAST_PACKETS_MS = 250;
 const GONE_REASON = 'the node has restarted, or its dsh processes have exited';
 
@@ -92,14 +95,20 @@ export async function startTransport(
   };
 }
 
-/** ssh's own message is enough for a network error, but does not say that dsh cannot prompt. */
+/**
+ * Appends the fix to the reason for a failed login. ssh's own message is enough for a network
+ * error, but does not say that dsh cannot prompt.
+ */
 function appendFix(destination: string, reason: string): string {
   const error = explainSshError(destination, reason);
   if (!error || error.check === 'connection') return reason;
   return `${reason.replace(/\.$/, '')}; ${error.fix}`;
 }
 
-/** A remote end that is gone stops the transport, instead of being reported as an outage. */
+/**
+ * Returns the controls of a transport's logins. A remote end that is gone stops the transport,
+ * instead of being reported as an outage.
+ */
 function createLoginControls(logins: LoginSet, stop: Transport['stop']): LoginControls {
   return {
     hasLogin: () => logins.hasLogin(),
@@ -119,7 +128,10 @@ function createLoginControls(logins: LoginSet, stop: Transport['stop']): LoginCo
 
 interface LocalEnd {
   readonly socket: Duplex;
-  /** `isClean` means that the remote end has been told, or has ended the transport itself. */
+  /**
+   * Resolves when the local end has exited. `isClean` means that the remote end has been told, or
+   * has ended the transport itself.
+   */
   readonly exited: Promise<{ readonly reason: string; readonly isClean: boolean }>;
   stop(): void;
 }

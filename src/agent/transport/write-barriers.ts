@@ -8,7 +8,10 @@ import { type Frame, isFinalFrame } from '../../core/wire/frame.ts';
 export type AwaitWrites = (commandId: number, sequence: number) => Promise<unknown>;
 type FrameHandler = (id: number, frame: Frame) => void;
 
-/** Flow control keeps the held frames far below this, unless the node is hostile. */
+/**
+ * The amount of held data at which frames stop waiting for barriers. Flow control keeps the held
+ * frames far below this, unless the node is hostile.
+ */
 const HELD_BYTES_MAX = 256 * 1024 * 1024;
 const FRAME_OVERHEAD_BYTES = 128;
 
@@ -28,7 +31,10 @@ export function orderAfterWrites(awaitWrites: AwaitWrites, onFrame: FrameHandler
     }
   }
 
-  /** The barriers that arrive during one wait share the next. */
+  /**
+   * Releases a queue's frames as the writes before them complete. The barriers that arrive during
+   * one wait share the next.
+   */
   async function drain(id: number, queue: Frame[]): Promise<void> {
     queues.set(id, queue);
     // The exit often arrives with the barrier, and makes the request unnecessary.

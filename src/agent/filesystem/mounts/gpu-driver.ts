@@ -15,7 +15,9 @@ import { ignoreInaccessible } from '../../../os/system-error.ts';
 /** Maps the name of each file of a node's driver to its resolved path on that node. */
 export type DriverFiles = ReadonlyMap<string, string>;
 
-/** A complete driver has fewer than a hundred. */
+/**
+ * The most driver files that are accepted from a node. A complete driver has fewer than a hundred.
+ */
 const DRIVER_FILES_MAX = 512;
 const LINKER_CACHE = '/etc/ld.so.cache';
 const ELF32_HEADER = '\x7fELF\x01';

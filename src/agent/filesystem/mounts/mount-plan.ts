@@ -22,8 +22,8 @@ export interface MountOptions {
   /** The directories given with --node-dir. */
   readonly nodeDirectories: readonly string[];
   /**
-   * Those of them whose files are in the node's storage (`node-storage.ts`), at `source`. Undefined
-   * if the command line has no --node-dir.
+   * The directories of --node-dir whose files are in the node's storage (`node-storage.ts`), at
+   * `source`. Undefined if the command line has no --node-dir.
    */
   readonly storage?: readonly Record<'path' | 'source' | 'lock', string>[];
   /**
@@ -51,8 +51,8 @@ const programPathPattern = new RegExp(`^/(?:${programDirectories.join('|')})/`);
 const systemPathPattern = new RegExp(`^(?!/var/tmp/)/(?:${systemDirectories.join('|')})/`);
 
 /**
- * These files are node-local because hostnames may differ between the nodes' networks, and a node
- * may use DNS resolvers that only it can reach.
+ * The files that configure name resolution. They are node-local because hostnames may differ
+ * between the nodes' networks, and a node may use DNS resolvers that only it can reach.
  */
 const nameServiceFiles = ['/etc/hosts', '/etc/hostname', '/etc/resolv.conf'];
 

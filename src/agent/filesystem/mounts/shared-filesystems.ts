@@ -115,7 +115,10 @@ interface ComparisonContext {
   readonly onSharedAfterTimeout: () => void;
 }
 
-/** A filesystem that is unresponsive on either node counts as not shared until it responds. */
+/**
+ * The default time limit for a filesystem to respond. A filesystem that is unresponsive on either
+ * node counts as not shared until it responds.
+ */
 const SHARING_TIMEOUT_MS = 1000;
 /** The most queries that the check of one filesystem sends in sequence. */
 const SHARING_ROUND_TRIPS = 4;

@@ -12,7 +12,7 @@ export interface CollectedEvents {
   onOther?: (event: FileEvent) => void;
 }
 
-/** Starts collecting. To stop, delete the command's entry in `listeners`. */
+/** Starts collecting a command's events. To stop, delete the command's entry in `listeners`. */
 export function collectEvents(
   { listeners }: FileServer,
   commandId: number,

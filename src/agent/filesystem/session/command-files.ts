@@ -26,15 +26,27 @@ export interface CommandFiles {
   readonly hasSingleId?: boolean;
   /** Why the node is degraded: it cannot intercept the system calls that FUSE does not forward. */
   readonly obstacle?: string | undefined;
-  /** For a recipe command, a directory in which it can change files that its journal misses. */
+  /** A directory in which a recipe command can change files that its journal misses. */
   readonly unobservedDirectory?: string | undefined;
-  /** Aborted, with a one-line reason, if file forwarding stops. The command is then lost. */
+  /**
+   * A signal that is aborted, with a one-line reason, if file forwarding stops. The command is then
+   * lost.
+   */
   readonly stopSignal?: AbortSignal;
-  /** Aborted, with a one-line reason, if a recipe command is refused what it could do locally. */
+  /**
+   * A signal that is aborted, with a one-line reason, if a recipe command is refused what it could
+   * do locally.
+   */
   readonly refusalSignal?: AbortSignal;
-  /** For a recipe command. The result is final only after the fence. */
+  /**
+   * Returns what a recipe command has done that no rollback undoes. The result is final only after
+   * the fence.
+   */
   getSideEffect?(): SideEffect | undefined;
-  /** If the command has forwarded connections, returns a promise that resolves when they have closed. */
+  /**
+   * Returns a promise that resolves when the command's forwarded connections have closed, or
+   * undefined if it has none.
+   */
   watchConnections?(): Promise<unknown> | undefined;
   /** Returns whether `close` is waiting for the command's results, or for data that it has sent to a socket. */
   isTransferring?(): boolean;

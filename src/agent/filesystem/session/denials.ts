@@ -5,7 +5,7 @@ import type { deniedActions } from '../../../core/wire/file-server.ts';
 interface Denial {
   readonly problem: string;
   readonly fix: string;
-  /** For a denied read, the file. */
+  /** The path of the file, if a read was denied. */
   readonly unreadablePath: string | undefined;
 }
 

@@ -25,7 +25,7 @@ export interface FileEvent {
   readonly kind: (typeof eventKinds)[number];
   /** One line for the user, the path of a file, a line of the journal, or the numbers of `traffic`. */
   readonly message: string;
-  /** For the notice about a denied read, the file. */
+  /** The path of the file, if this is the notice about a denied read. */
   readonly unreadablePath?: string | undefined;
 }
 

@@ -32,7 +32,7 @@ export interface NamespaceUser {
 interface NamespaceUsersOptions {
   /** Asks the remote node whether any process uses the namespace. Never rejects. */
   isInUse(): Promise<boolean>;
-  /** Called when neither a command nor a background process is left. Never rejects. */
+  /** Handles the moment when neither a command nor a background process is left. Never rejects. */
   onIdle(): Promise<void>;
 }
 

@@ -41,10 +41,13 @@ export type Prefetcher = (
 /** Maps each path to the number of agents that have prefetched it since a command last used it. */
 type PathAges = Map<string, number>;
 
-/** Longer paths do not fit in a control command. */
+/** The limit on the length of a path, because longer ones do not fit in a control command. */
 const PATH_BYTES_MAX = 4096;
 const PROFILES_MAX = 256;
-/** Directories are exempt, because the node does not report that it has used a prefetched listing. */
+/**
+ * The greatest age (see `PathAges`) at which a file stays in a profile. Directories are exempt,
+ * because the node does not report that it has used a prefetched listing.
+ */
 const FILE_AGE_MAX = 3;
 const WRITE_TIMEOUT_MS = 500;
 
@@ -113,7 +116,10 @@ function listStartupPaths(program: string, { directory, variables }: CommandCont
 
 let loaderPaths: readonly string[] | undefined;
 
-/** Nearly every program uses the same dynamic loader and C library as this process. */
+/**
+ * Returns the paths of this process's dynamic loader and C library, and of what the loader reads.
+ * Nearly every program uses the same ones.
+ */
 function listLoaderPaths(): string[] {
   const loaderOrLibc = /\/\S*\/(?:ld-|libc[.-])[^\s/]*$/gm;
   const mapped = readText('/proc/self/maps')?.match(loaderOrLibc) ?? [];
@@ -157,7 +163,7 @@ async function writeProfile(parent: string, name: string, ages: PathAges): Promi
   await evictProfiles(directory);
 }
 
-/** Once there are too many profiles, removes the quarter that was written least recently. */
+/** Removes the quarter of the profiles that was written least recently, once there are too many. */
 async function evictProfiles(directory: string): Promise<void> {
   const paths = (await readdir(directory)).map((name) => `${directory}/${name}`);
   if (paths.length <= PROFILES_MAX) return;

@@ -94,7 +94,9 @@ export class SessionCommand {
     this.end().catch(() => {});
   }
 
-  /** See `CommandFiles.close`. Idempotent. */
+  /**
+   * Releases the files after the command has exited, as `CommandFiles.close` describes. Idempotent.
+   */
   end(): Promise<void> {
     if (this.#ending) return this.#ending;
 

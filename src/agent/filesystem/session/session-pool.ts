@@ -22,7 +22,10 @@ interface Entry {
 /** A pool's entries by key. The least recently used entry comes first. */
 type Entries = Map<string, Entry>;
 
-/** Each session takes a local process with a thousand descriptors, and four processes on the node. */
+/**
+ * The most idle sessions that a pool keeps. Each session takes a local process with a thousand
+ * descriptors, and four processes on the node.
+ */
 const IDLE_SESSIONS_MAX = 4;
 /**
  * The longest wait before retrying a session that failed to start, for example because the node's
@@ -30,7 +33,10 @@ const IDLE_SESSIONS_MAX = 4;
  * at once.
  */
 const RETRY_AFTER_MS = 60_000;
-/** The wait is this multiple of the failed attempt's duration, so that a fix takes effect soon. */
+/**
+ * The wait before a retry as a multiple of the failed attempt's duration, so that a fix takes
+ * effect soon.
+ */
 const RETRY_FACTOR = 10;
 
 /**
@@ -54,10 +60,11 @@ export function createSessionPool(channel: Channel, timeoutMs: number): SessionP
 }
 
 /**
- * Commands share a session if they have the same --node-system, --node-dir, --allow and cache size,
- * and agree on which sockets are the node's and on the loopback aliases. Watching a mount makes its
- * first use wait for the local node, so that gets a session of its own. So do recipe commands, whose
- * system directories are mounted differently (decision 13).
+ * Returns the key of the session that a command needs. Commands share a session if they have the
+ * same --node-system, --node-dir, --allow and cache size, and agree on which sockets are the node's
+ * and on the loopback aliases. Watching a mount makes its first use wait for the local node, so
+ * that gets a session of its own. So do recipe commands, whose system directories are mounted
+ * differently (decision 13).
  */
 function formatKey(options: SessionOptions): string {
   const { option, aliases } = options.socketCommand;
@@ -112,7 +119,10 @@ function release(entries: Entries, entry: Entry): void {
   for (const surplus of idle.slice(0, -IDLE_SESSIONS_MAX)) void retire(entries, surplus);
 }
 
-/** Asks the node first, because a killed command may have left processes that nobody has reported. */
+/**
+ * Stops a session and removes it from the pool, unless it is in use. Asks the node first, because a
+ * killed command may have left processes that nobody has reported.
+ */
 async function retire(entries: Entries, entry: Entry): Promise<void> {
   const session = await entry.session.catch(() => undefined);
   if (!session || (await session.isInUse())) return;
@@ -126,7 +136,10 @@ function remove(entries: Entries, entry: Entry): void {
   if (isInPool(entries, entry)) entries.delete(entry.key);
 }
 
-/** The key of a removed entry may belong to a newer one. */
+/**
+ * Returns whether this very entry is still in the pool. The key of a removed entry may belong to a
+ * newer one.
+ */
 function isInPool(entries: Entries, entry: Entry): boolean {
   return entries.get(entry.key) === entry;
 }

@@ -35,9 +35,12 @@ export interface ForwardingOptions extends MountOptions {
   /** The limit of the node's disk cache, unless it is the default. */
   readonly cacheSizeBytes?: number | undefined;
   readonly context: CommandContext;
-  /** If the command compiles, the files to prefetch besides its profile. */
+  /** The files to prefetch besides the command's profile, if it compiles. */
   readonly likelyPaths: readonly string[] | undefined;
-  /** See `requestFields.outputFiles`. */
+  /**
+   * The `DEVICE INODE` of each regular file to which a standard output is redirected
+   * (`requestFields.outputFiles`).
+   */
   readonly outputFiles: readonly string[];
   /** The process without which the command must not change files, or 0. */
   readonly clientPid: number;
@@ -62,7 +65,10 @@ export interface Session extends FileServer {
   isInUse(): Promise<boolean>;
   /** Adds a command's rules to the export policy. */
   readonly applyRules: SessionRules;
-  /** Aborted when the file server exits. Other sessions on the channel are not affected. */
+  /**
+   * A signal that is aborted when the file server exits. Other sessions on the channel are not
+   * affected.
+   */
   readonly stopSignal: AbortSignal;
   /** Returns the ID for a new command. */
   nextCommandId(): number;
@@ -74,11 +80,11 @@ export interface Session extends FileServer {
    */
   applyMountPlan(sharing: FilesystemSharing): Promise<MountPlan>;
   readonly prefetch: Prefetcher;
-  /** Undefined with `--localhost=node`, except in a build. */
+  /** The session's socket forwarding. Undefined with `--localhost=node`, except in a build. */
   readonly sockets: SocketForwarding | undefined;
 }
 
-/** More than a mount takes. */
+/** The round trips that are added to the time limit for a mount, which takes fewer. */
 const MOUNT_ROUND_TRIPS = 40;
 
 /** Starts a session. Rejects with the reason if the node has not mounted within about `timeoutMs`. */
