@@ -4,7 +4,10 @@ import type { JobReport } from '../core/wire/control-report.ts';
 import { readUser } from '../os/user.ts';
 import { withoutTaskSuffix } from './jobs/job-id.ts';
 
-/** A user is waiting at the prompt, so a stalled daemon must not block for long. */
+/**
+ * The time limit for listing candidates. A user is waiting at the prompt, so a stalled daemon must
+ * not block for long.
+ */
 const CANDIDATES_TIMEOUT_MS = 2000;
 const FINISHED_CANDIDATES_MAX = 100;
 

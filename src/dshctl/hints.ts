@@ -25,7 +25,10 @@ See dsh-make(1).
 `;
 
 const classicOptions = ['--best', '--daemon', '--one-shot', '--rank'];
-/** Also matches a malformed duration such as `5min`, but no program name such as `7z` or `2to3`. */
+/**
+ * Matches a duration, even a malformed one such as `5min`, but no program name such as `7z` or
+ * `2to3`.
+ */
 const durationPattern = /^[\d.]+(?:[smhd]|$)/;
 
 /** Prints the help of dsh, dsh-make or dsh-build. */

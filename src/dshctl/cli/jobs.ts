@@ -246,7 +246,10 @@ async function selectExactJobs(words: readonly string[]): Promise<JobId[]> {
   return selectOwnJobs(words, 'refuse');
 }
 
-/** These would act on a job's client instead of its command; see `native/client/process/signals.h`. */
+/**
+ * Matches the signals that would act on a job's client instead of its command; see
+ * `native/client/process/signals.h`.
+ */
 const UNFORWARDED_SIGNALS = /^SIG(?:STOP|TTIN|TTOU|CHLD|URG|PIPE|WINCH|SEGV|BUS|FPE|ILL|STKFLT)$/;
 
 function parseSignalArgument(text: string): NodeJS.Signals {

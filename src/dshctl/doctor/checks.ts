@@ -157,7 +157,7 @@ function listsInClusterFile(node: ExaminedNode, other: ExaminedNode): boolean | 
 /** A setting that must be the same on all nodes. Daemons with different values ignore each other. */
 interface SharedSetting {
   readonly name: string;
-  /** Returns undefined if the node's daemon did not respond. */
+  /** Returns a node's value of the setting, or undefined if its daemon did not respond. */
   readonly read: (node: ExaminedNode) => string | number | undefined;
 }
 
@@ -212,7 +212,10 @@ function checkFirewall(sender: ExaminedNode, nodes: readonly ExaminedNode[]): Di
   };
 }
 
-/** A larger skew misleads make and other programs that compare file timestamps. */
+/**
+ * The tolerated clock skew. A larger skew misleads make and other programs that compare file
+ * timestamps.
+ */
 const SKEW_MS_MAX = 500;
 
 function checkClock({ skewMs }: ExaminedNode): Diagnosis {

@@ -79,7 +79,7 @@ async function queryDaemonNodes(
 interface Link {
   readonly node: string;
   readonly rttMs: number;
-  /** Undefined if the agent did not respond. */
+  /** Whether the node is warm, or undefined if the agent did not respond. */
   readonly isWarm: boolean | undefined;
 }
 

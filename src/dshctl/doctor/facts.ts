@@ -9,7 +9,10 @@ import { daemonInfoSchema } from '../../core/wire/control-report.ts';
 import { readBootId } from '../../os/boot-id.ts';
 import { randomName } from '../../os/random-name.ts';
 
-/** Precedes the JSON line, because the login shell's startup files may print other text. */
+/**
+ * The prefix that marks the JSON line, because the login shell's startup files may print other
+ * text.
+ */
 export const FACTS_PREFIX = 'dsh-doctor-facts:';
 
 /** The probe's input. dshctl prepends it to the probe's source text. */
@@ -29,7 +32,7 @@ export interface ProbeRequest {
    * commands use the system files of the node that they run on (`DSH_NODE_SYSTEM`).
    */
   readonly rootDirectoryId: string | undefined;
-  /** The user's settings accept a node that cannot forward sockets. */
+  /** Whether the user's settings accept a node that cannot forward sockets. */
   readonly isDegradedAccepted: boolean;
 }
 
@@ -65,12 +68,12 @@ const nodeSchema = v.object({
 export const nodeFactsSchema = v.object({
   uid: unsigned,
   user: v.string(),
-  /** `null` if dshexec does not print its version. */
+  /** The version that dshexec prints, or `null` if it prints none. */
   dshVersion: v.nullable(v.string()),
   daemon: v.object({
     /**
-     * `absent`: no daemon is listening. `unresponsive`: a daemon is listening but did not respond
-     * in time.
+     * The daemon's state. `absent`: no daemon is listening. `unresponsive`: a daemon is listening
+     * but did not respond in time.
      */
     state: v.picklist(['running', 'unresponsive', 'absent']),
     /** The socket on which the daemon listens, or all sockets that were tried. */

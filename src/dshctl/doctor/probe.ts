@@ -131,7 +131,7 @@ function checkWritable(directory: string): string {
   }
 }
 
-/** dshctl prepends the definition of this variable to the program text. */
+/** The probe's input, whose definition dshctl prepends to the program text. */
 declare const dshDoctorRequest: ProbeRequest;
 const facts = await probe(dshDoctorRequest);
 process.stdout.write(`${FACTS_PREFIX}${JSON.stringify(facts)}\n`);

@@ -101,7 +101,9 @@ function nodeText({ node, disconnectedSecondsAgo: seconds }: JobReport): string 
   return `${node || '-'} (disconnected for ${formatSeconds(seconds)})`;
 }
 
-/** The command of a pending job is cut to this width, so that its pending reason stays visible. */
+/**
+ * The width to which the command of a pending job is cut, so that its pending reason stays visible.
+ */
 const PENDING_COMMAND_WIDTH = 24;
 
 function commandText({ name, command, reason }: JobReport): string {

@@ -102,7 +102,7 @@ function compareFinishTimes(a: JobReport, b: JobReport): number {
   return b.finishedSecondsAgo! - a.finishedSecondsAgo!;
 }
 
-/** Summaries go to stderr, so that stdout remains a table. */
+/** Prints the table of jobs. Summaries go to stderr, so that stdout remains a table. */
 function printJobs(jobs: readonly JobReport[], { failed, finished = failed, all }: JobsOptions) {
   const screen = detectScreen();
   const columns = finished ? finishedColumns : listUnfinishedColumns(jobs);

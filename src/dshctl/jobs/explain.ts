@@ -31,9 +31,12 @@ interface Explanation {
   readonly job: JobReport;
   /** The GPUs that the tasks hold. */
   readonly gpus: readonly GpuRow[];
-  /** Empty for a foreground job, and for another user's. */
+  /** The records of the selected tasks. Empty for a foreground job, and for another user's. */
   readonly tasks: readonly JobTask[];
-  /** The daemon has no decision if the job is still pending, or was placed too long ago. */
+  /**
+   * How the job was placed. The daemon has no decision if the job is still pending, or was placed
+   * too long ago.
+   */
   readonly decision: DecisionReport | undefined;
   /** Why the daemon has no decision, if it was asked for one. */
   readonly refusal: string | undefined;
@@ -109,7 +112,10 @@ function describeJob(report: JobReport, tasks: readonly JobTask[], prefix: strin
   return [...lines, ...describeLog(tasks, prefix)].map((line) => cleanText(line, Infinity));
 }
 
-/** Of an array, shows the log of the first failed task, or else that of the last started one. */
+/**
+ * Returns the end of a job's log, with a heading. For an array, that is the log of the first failed
+ * task, or else that of the last started one.
+ */
 function describeLog(tasks: readonly JobTask[], prefix: string): string[] {
   const failed = tasks.find(({ task }) => task.state === 'failed');
   const shown = failed ?? tasks.findLast(({ task }) => task.node);

@@ -27,7 +27,7 @@ export function parseJobId(text: string): JobId | undefined {
   return isValid ? { user, node, job } : undefined;
 }
 
-/** The inverse of `parseJobId`. */
+/** Formats a job ID in the syntax that `parseJobId` reads. */
 export function formatJobId(id: JobId): string {
   return `${getIdPrefix(id)}${id.job}`;
 }

@@ -22,9 +22,9 @@ type IfAmbiguous = 'newest' | 'refuse';
 const NODE_AND_NAME_PATTERN = /^(.+):([^:]+)$/;
 
 /**
- * Like `selectJobs`, for a command that works only on the user's own jobs.
+ * Returns the job that each word refers to, for a command that works only on the user's own jobs.
  *
- * @throws Also if a job is another user's.
+ * @throws If `selectJobs` does, or if a job is another user's.
  */
 export async function selectOwnJobs(
   words: readonly string[],

@@ -75,7 +75,7 @@ export async function terminateForegroundJobsOn(nodes: readonly string[]): Promi
 /** The process that currently has the PID of a job's client. */
 export interface KillTarget {
   readonly startTicks: string;
-  /** Its real user ID. */
+  /** The real user ID of the process. */
   readonly uid: number | undefined;
 }
 

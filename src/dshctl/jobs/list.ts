@@ -85,7 +85,10 @@ export async function listRecords(ids: readonly string[]): Promise<Job[]> {
   }));
 }
 
-/** Like `withDaemon`, but tolerates a missing daemon if the user has detached jobs, which need none. */
+/**
+ * Calls `use` as `withDaemon` does, but tolerates a missing daemon if the user has detached jobs,
+ * which need none.
+ */
 export async function withOptionalDaemon<Value>(
   use: (daemon?: DaemonLink) => Promise<Value>,
 ): Promise<Value> {

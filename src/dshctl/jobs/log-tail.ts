@@ -30,7 +30,10 @@ interface LineSearch {
 
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
-/** A progress bar may fill a whole log with one line. Beyond this length, each update is a line. */
+/**
+ * The length beyond which each update of a progress bar counts as a line, because a bar may fill a
+ * whole log with one line.
+ */
 const LINE_BYTES_MAX = 65_536;
 const chunk = Buffer.alloc(65_536);
 

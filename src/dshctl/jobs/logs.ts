@@ -14,7 +14,10 @@ import { findOwnTasks } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
 import { explainResults, toWaitResult } from './wait.ts';
 
-/** The interval grows by one step per poll, so that the end of a short job is noticed quickly. */
+/**
+ * The step by which the interval grows with each poll, so that the end of a short job is noticed
+ * quickly.
+ */
 const POLL_STEP_MS = 10;
 const POLL_INTERVAL_MS_MAX = 200;
 const chunk = Buffer.alloc(65_536);
@@ -72,7 +75,10 @@ async function printJobLogs(jobId: JobId, { follow = false, label, lines }: Logs
   return results.find(({ status }) => status !== 0)?.status ?? dshctlStatuses.success;
 }
 
-/** Returns the task's last known state, which was read before its last output. */
+/**
+ * Prints a task's log, and follows it if requested. Returns the task's last known state, which was
+ * read before its last output.
+ */
 async function printLog(initial: JobTask, position: Position, shouldFollow: boolean) {
   let current = initial;
   printNewOutput(current, position);
@@ -91,7 +97,10 @@ async function printLog(initial: JobTask, position: Position, shouldFollow: bool
   return current;
 }
 
-/** The log of a batch job has only dsh's messages, so its output file is printed too. */
+/**
+ * Prints a task's output from `position` on. The log of a batch job has only dsh's messages, so its
+ * output file is printed too.
+ */
 function printNewOutput({ task: { number, outputPath } }: JobTask, position: Position): void {
   const directory = getLogDirectory(number);
   for (const segment of listLogSegments(number).filter((each) => each >= position.segment)) {
@@ -126,7 +135,10 @@ function printRestOfFile(path: string, position: Position): void {
   closeSync(file);
 }
 
-/** `bytes` holds one byte per character, because a log need not be UTF-8. */
+/**
+ * Prints output, with the label before each line. `bytes` holds one byte per character, because a
+ * log need not be UTF-8.
+ */
 function printBytes(bytes: string, position: Position): void {
   const { label, isInLine } = position;
   const labeled = (isInLine ? '' : label) + bytes.replaceAll(/\n(?!$)/g, `\n${label}`);

@@ -56,7 +56,10 @@ export async function queryJobsOn<Job>(
   throw new Error(`${node}: invalid response from dshctl ${args[0]}: ${response.reason}`);
 }
 
-/** Like `queryLocalNodeName`, but saves the query if no ID names a node. */
+/**
+ * Returns the local node's name as `queryLocalNodeName` does, but saves the query if no ID names a
+ * node.
+ */
 export async function findLocalNodeName(ids: readonly JobId[]): Promise<string> {
   return ids.some(({ node }) => node) ? queryLocalNodeName() : hostname();
 }

@@ -28,7 +28,7 @@ import { findOwnTasks, listOwnJobIds } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
 interface WaitOptions {
-  /** In milliseconds. */
+  /** How long to wait at most, in milliseconds. */
   readonly timeout?: number;
   readonly json?: boolean;
 }

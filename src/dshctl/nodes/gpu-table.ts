@@ -10,7 +10,10 @@ export function formatGpus(rows: readonly GpuRow[], screen: Screen): string[] {
   return formatTable(gpuColumns, rows, screen);
 }
 
-/** Like `formatGpus`, for the GPUs of one job. It omits what matters only to other jobs, and never drops the memory. */
+/**
+ * Formats the table of one job's GPUs. Unlike `formatGpus`, it omits what matters only to other
+ * jobs, and never drops the memory.
+ */
 export function formatJobGpus(rows: readonly GpuRow[], screen: Screen): string[] {
   const columns = gpuColumns
     .filter(({ title }) => title !== 'available' && title !== 'user')
@@ -18,7 +21,7 @@ export function formatJobGpus(rows: readonly GpuRow[], screen: Screen): string[]
   return formatTable(columns, rows, screen);
 }
 
-/** All other states are problems, and are red. */
+/** The color of each healthy GPU state. All other states are problems, and are red. */
 const gpuColors: Partial<Record<ReturnType<typeof describeGpuState>, Color>> = {
   free: 'green',
   allocated: 'cyan',
@@ -62,7 +65,10 @@ const gpuColumns: readonly TextColumn<GpuRow>[] = [
   { title: 'model', text: ({ model }) => model },
 ];
 
-/** The many jobs of a shared GPU must not push the other columns off the screen. */
+/**
+ * The most holders that are listed for a GPU. The many jobs of a shared GPU must not push the other
+ * columns off the screen.
+ */
 const LISTED_HOLDERS_MAX = 2;
 
 function formatHolders(ids: readonly string[]): string {

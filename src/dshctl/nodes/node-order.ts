@@ -14,7 +14,10 @@ export function compareBy(field: SortField): Comparator {
   return (a, b) => comparators[field](a, b) || compareNames(a, b);
 }
 
-/** The most interesting nodes come first: highest load, least free memory, most jobs. */
+/**
+ * The comparator for each field. The most interesting nodes come first: highest load, least free
+ * memory, most jobs.
+ */
 const comparators: Readonly<Record<SortField, Comparator>> = {
   name: compareNames,
   load: (a, b) => loadPerCpu(b) - loadPerCpu(a),

@@ -5,7 +5,7 @@ import { PROTOCOL_VERSION, AGENT_SOCKET_NAME } from '../../core/wire/frame.ts';
 import { createFrameSplitter, encodeFrame } from '../../core/wire/frame-codec.ts';
 import { privatePaths, findPrivateDirectory } from '../../installation/private-directory.ts';
 
-/** A stopped agent must not block `dshctl status`. */
+/** The time limit for the query, because a stopped agent must not block `dshctl status`. */
 const TIMEOUT_MS = 2000;
 
 /**

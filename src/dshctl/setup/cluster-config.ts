@@ -13,7 +13,10 @@ import { readJson, readText } from '../../os/read-files.ts';
 
 /** What all nodes of a cluster have in common. */
 export interface ClusterConfig {
-  /** Tells this cluster from others on the same account. Unlike the key, it never changes. */
+  /**
+   * The ID that tells this cluster from others on the same account. Unlike the key, it never
+   * changes.
+   */
   readonly id: string;
   /** The first of the three consecutive ports of a single-user cluster. */
   readonly port: number;

@@ -34,7 +34,10 @@ function listServiceSockets(): readonly string[] {
   return stores.map((name) => `${directory}/${name}/${jobFiles.socket}`);
 }
 
-/** A service that is not running has no running jobs. */
+/**
+ * Returns the IDs of the jobs that a job service lists. A service that is not running has no
+ * running jobs.
+ */
 async function listJobIds(socketPath: string): Promise<string[]> {
   const jobs = await callJobService({ op: 'list' }, { socketPath }).catch((error: Error) => {
     if (error.cause && hasCode(error.cause, 'ENOENT', 'ENOTDIR', 'ECONNREFUSED')) return [];

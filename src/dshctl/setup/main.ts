@@ -31,7 +31,7 @@ import { isStillInUse, ownsJobs, stopUserCluster } from './stop-user-cluster.ts'
 import { claimSystemFiles, startSystemDaemon, stopSystemDaemon } from './system-daemon.ts';
 import { startUserDaemon } from './user-daemon.ts';
 
-/** dshctl prepends the definition of this variable to the program text. */
+/** The request to handle, whose definition dshctl prepends to the program text. */
 declare const dshSetupRequest: SetupRequest;
 
 try {

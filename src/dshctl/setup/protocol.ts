@@ -59,25 +59,25 @@ export type SetupResponse = Infer<typeof responseSchema>;
 
 /** Validates a response from the setup program. */
 export const responseSchema = v.object({
-  /** For `start` and `restart`: what was done, in one line. */
+  /** What `start` or `restart` has done, in one line. */
   summary: v.exactOptional(v.string()),
-  /** For `restart`: true if the daemon only had to reload its configuration. */
+  /** Whether the daemon only had to reload its configuration, in response to `restart`. */
   isAlreadyRunning: v.exactOptional(v.boolean()),
   /**
-   * For `inspect`: true if the host's cluster file no longer lists `requestingNode`. In that case,
-   * the requesting node's cluster file is out of date, because it still lists the host.
+   * Whether the host's cluster file no longer lists `requestingNode`, in response to `inspect`. In
+   * that case, the requesting node's cluster file is out of date, because it still lists the host.
    */
   isInOtherCluster: v.exactOptional(v.boolean()),
-  /** For `stop`: the cluster file, if it was kept for its hand-written lines. */
+  /** The cluster file, if `stop` has kept it for its hand-written lines. */
   keptFile: v.exactOptional(v.string()),
-  /** For `inspect`: the IDs of the running detached jobs. */
+  /** The IDs of the running detached jobs, in response to `inspect`. */
   jobs: v.exactOptional(v.array(v.string())),
-  /** For `inspect`: the IDs of the transports that this host has started. */
+  /** The IDs of the transports that this host has started, in response to `inspect`. */
   transports: v.exactOptional(v.array(v.string())),
 });
 
 /**
- * Marks the line of output that holds the JSON response, because a login shell may print other
+ * The prefix of the output line that holds the JSON response, because a login shell may print other
  * lines.
  */
 export const RESPONSE_PREFIX = 'dsh-response ';

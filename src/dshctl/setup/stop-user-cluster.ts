@@ -170,7 +170,10 @@ function runsFrom(directories: readonly string[], candidate: HostProcess): boole
   return directories.some((directory) => paths.some((path) => path?.startsWith(`${directory}/`)));
 }
 
-/** A lock holder (`user-daemon.ts`) would take up to a second to notice that its daemon is gone. */
+/**
+ * Returns whether a process is a lock holder (`user-daemon.ts`) whose daemon is gone, which it
+ * would take up to a second to notice.
+ */
 function isObsoleteLockHolder({ pid, argv: [program, option = ''] }: HostProcess): boolean {
   return (
     program === 'tail' &&

@@ -14,8 +14,8 @@ import { updateFile } from '../../os/write-files.ts';
 
 const UNIT_FILE = '/etc/systemd/system/dshd.service';
 /**
- * Lists checksums of the files that dshctl wrote, so that packaging/host/probe.sh can distinguish
- * them from files that an administrator wrote.
+ * The file that lists checksums of the files that dshctl wrote, so that packaging/host/probe.sh can
+ * distinguish them from files that an administrator wrote.
  */
 const CHECKSUM_FILE = '/etc/dsh/up.sha256';
 

@@ -47,7 +47,10 @@ export async function startUserDaemon(settings: DaemonSettings): Promise<string>
   }
 }
 
-/** The setup program cannot use the addon, because the host's may be from another build (`main.ts`). */
+/**
+ * Locks a descriptor with flock(1). The setup program cannot use the addon, because the host's may
+ * be from another build (`main.ts`).
+ */
 function runFlock(descriptor: number, mode: '--exclusive' | '--shared'): void {
   runProgram('flock', [mode, '0'], { stdio: [descriptor, 'ignore', 'pipe'] });
 }

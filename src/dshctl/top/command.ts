@@ -7,7 +7,7 @@ import { withDaemon } from '../../clients/daemon/daemon-client.ts';
 import type { SortField } from '../nodes/node-order.ts';
 
 interface TopOptions {
-  /** In milliseconds. */
+  /** The refresh interval, in milliseconds. */
   readonly interval: number;
   readonly sort: SortField;
 }

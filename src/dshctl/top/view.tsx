@@ -26,7 +26,7 @@ export interface TopFrame {
   readonly user: string;
 }
 
-/** One frame. Whatever does not fit on the screen is truncated. */
+/** Renders one frame. Whatever does not fit on the screen is truncated. */
 export function TopView({ state, frame }: { state: TopState; frame: TopFrame }) {
   const { paint, columns } = frame.screen;
   const title = `top ${frame.timeOfDay}`;
@@ -115,7 +115,10 @@ function renderTables(state: TopState, frame: TopFrame): string[] {
   return [...nodeLines, ...panelLines];
 }
 
-/** Keeps the cursor in the middle, except near either end of the list. */
+/**
+ * Returns the index of the first node to show, which keeps the cursor in the middle, except near
+ * either end of the list.
+ */
 function findScrollOffset(
   nodes: readonly NodeStatus[],
   selected: string | undefined,

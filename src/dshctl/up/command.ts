@@ -40,7 +40,10 @@ interface UpOptions extends ShellOptions {
   readonly json?: boolean;
 }
 
-/** Each warm node takes three local processes, and few builds use more nodes than this. */
+/**
+ * The most nodes to warm up. Each warm node takes three local processes, and few builds use more
+ * nodes than this.
+ */
 const WARM_UPS_MAX = 32;
 
 /**
@@ -54,7 +57,10 @@ export async function up(destinations: readonly string[], options: UpOptions): P
   return options.dryRun ? run(shell) : withSharedConnections(shell, run);
 }
 
-/** Two concurrent commands would each create a key, or drop each other's new nodes. */
+/**
+ * Takes the lock of `dshctl up` until this process exits. Two concurrent commands would each create
+ * a key, or drop each other's new nodes.
+ */
 function lockUntilExit(): void {
   const directory = verifyPrivateDirectory(privatePaths.temporary(), { create: true });
   const path = `${directory}/up.lock`;
@@ -115,7 +121,10 @@ const SINGLE_NODE_HINT = `Queue commands on this node with dsh --cpus N COMMAND.
 To add a node: dshctl up HOST
 `;
 
-/** A Slurm job gets a cluster of its own, even if a shared home directory describes another. */
+/**
+ * Returns the cluster to create or extend, and its hosts. A Slurm job gets a cluster of its own,
+ * even if a shared home directory describes another.
+ */
 async function chooseCluster(
   destinations: readonly string[],
   { name, port }: UpOptions,

@@ -61,7 +61,10 @@ export async function withHostSteps(
   }
 }
 
-/** Lines that have scrolled away cannot be redrawn, so a large cluster shows only its busy hosts. */
+/**
+ * Formats the progress of each host. Lines that have scrolled away cannot be redrawn, so a large
+ * cluster shows only its busy hosts.
+ */
 function formatProgress(progress: ReadonlyMap<Host, string>): string {
   const rowsMax = Math.max(1, (process.stderr.rows || ROWS_DEFAULT) - 2);
   const rows = [...progress].map(([{ name }, text]) => ({ name, text, isDone: true }));

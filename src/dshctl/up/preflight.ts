@@ -23,9 +23,12 @@ export interface ProbedHost {
   readonly host: Host;
   /** The host's $SSH_CONNECTION: the address and port of the ssh client, then those of sshd. */
   readonly sshConnection: string;
-  /** Equal for two destinations that lead to the same account on the same host. */
+  /** A value that is equal for two destinations that lead to the same account on the same host. */
   readonly identity: string;
-  /** Present if `dshctl up` has added the host to this cluster, and nobody has removed it. */
+  /**
+   * The host's membership record, if `dshctl up` has added the host to this cluster, and nobody has
+   * removed it.
+   */
   readonly membership: MembershipRecord | undefined;
   /** The values of each fact. */
   readonly facts: (name: string) => readonly string[];
@@ -39,7 +42,7 @@ export type InstallPlan =
       readonly prefix: string;
       /** Which private directory the prefix is, or `system`. */
       readonly kind: string;
-      /** As `uname -m` prints it. */
+      /** The host's architecture, as `uname -m` prints it. */
       readonly architecture: string;
       /** The host's own Node.js, or undefined if the local one must be sent. */
       readonly nodejsPath: string | undefined;

@@ -18,10 +18,16 @@ import { startDaemonOnHost } from './run-setup.ts';
 import type { SetupResponse } from '../setup/protocol.ts';
 import { readAttempt, updateAttempt } from '../../installation/repair-attempts.ts';
 
-/** Nobody waits for a remote node, and an installation over a slow link takes minutes. */
+/**
+ * The time limit for repairing a remote node. Nobody waits for it, and an installation over a slow
+ * link takes minutes.
+ */
 const REMOTE_TIMEOUT_MS = 600_000;
 const LOCAL_TIMEOUT_MS = 60_000;
-/** Gives a booting host two minutes to authenticate, as sshd's LoginGraceTime does. */
+/**
+ * The ssh option that gives a booting host two minutes to authenticate, as sshd's LoginGraceTime
+ * does.
+ */
 const SLOW_LOGIN_OPTION = '-oServerAliveCountMax=24';
 const UNHEARD_PROBLEM = 'its dshd is running, but its reports do not arrive; run dshctl up';
 

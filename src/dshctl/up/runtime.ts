@@ -7,7 +7,7 @@ import { isVersionAtLeast, NODE_VERSION_MIN } from '../../core/nodejs-version.ts
 /** A Node.js installation that was found on a host. */
 export interface HostNodejs {
   readonly path: string;
-  /** As `node --version` prints it, or empty if the program does not run. */
+  /** The version as `node --version` prints it, or empty if the program does not run. */
   readonly version: string;
 }
 

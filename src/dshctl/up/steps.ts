@@ -18,7 +18,7 @@ import { type InstallPlan, planInstall, type ProbedHost, probeHost } from './pre
 import { startDaemonOnHost } from './run-setup.ts';
 
 interface Plan {
-  /** The local host comes first. */
+  /** The hosts to set up, with the local one first. */
   readonly hosts: readonly Host[];
   readonly shell: RemoteShell;
   readonly cluster: ClusterConfig;

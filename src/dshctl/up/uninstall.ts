@@ -45,9 +45,9 @@ interface UninstallOptions extends ShellOptions {
 interface Target {
   readonly host: Host;
   readonly shell: RemoteShell;
-  /** Undefined if the host is not a node. */
+  /** The ID of the host's cluster, or undefined if the host is not a node. */
   readonly clusterId: string | undefined;
-  /** Set for the nodes of the current cluster. */
+  /** What identifies the host's daemon, if the host is a node of the current cluster. */
   readonly daemon?: StopRequest['daemon'];
 }
 
