@@ -15,16 +15,16 @@ import { orUndefined } from '../core/result.ts';
 
 /** The system clocks from which `createClock` derives its time. */
 interface ClockSources {
-  /** Stops while the system is suspended. */
+  /** Reads the monotonic clock, which stops while the system is suspended. */
   readonly readMonotonicMs: () => number;
-  /** Can be stepped in either direction. */
+  /** Reads the wall clock, which can be stepped in either direction. */
   readonly readWallMs: () => number;
-  /** Advances during suspend, but requires reading a file. */
+  /** Reads the uptime, which advances during suspend, but requires reading a file. */
   readonly readUptimeMs: () => number;
 }
 
 /**
- * If the wall clock jumps by more than this, `createClock` checks whether the system was suspended.
+ * The jump of the wall clock beyond which `createClock` checks whether the system was suspended.
  * The value exceeds the measurement error of the uptime, and is shorter than the timeout after
  * which a node counts as down.
  */
@@ -69,7 +69,7 @@ export function createClock({
  */
 interface EpochFile {
   readonly epoch: number;
-  /** This run's job IDs must be higher than this. */
+  /** The highest job ID that earlier runs may have used. This run's must be higher. */
   readonly lastJobId: number;
   /** Keeps later runs from using the IDs up to `job`. Call this before a client sees that ID. */
   reserveJobIds(job: number): void;
@@ -81,11 +81,16 @@ interface EpochFile {
   persist(): { close(): void };
 }
 
-/** Job IDs are reserved in blocks, so that few placements have to write the file. */
+/**
+ * The number of job IDs that are reserved at once, so that few placements have to write the file.
+ */
 const JOB_ID_BLOCK = 1000;
-/** A run starts over from 1 beyond this ID, because packets have 32 bits for it. */
+/** The saved job ID beyond which a run starts over from 1, because packets have 32 bits for it. */
 const FIRST_JOB_ID_MAX = 2 ** 30;
-/** A saved epoch is ignored unless it fits in the 48 bits that packets have for it. */
+/**
+ * The limit on a saved epoch, which is ignored unless it fits in the 48 bits that packets have for
+ * it.
+ */
 const EPOCH_MAX = 2 ** 48;
 
 interface EpochLocation {

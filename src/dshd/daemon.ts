@@ -28,7 +28,7 @@ import {
 import { openTcpPort } from './sockets/tcp-ports.ts';
 import { createSampler } from './measurement/sampler.ts';
 
-/** Handshake packets have 48 bits for the ID of a run. */
+/** The upper bound on the ID of a run, for which handshake packets have 48 bits. */
 const RUN_ID_LIMIT = 2 ** 48;
 
 /** A running daemon. */

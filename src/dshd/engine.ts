@@ -62,11 +62,11 @@ interface Outputs {
 interface EngineOptions extends DaemonOptions, Outputs {
   /** Returns the resource locks that are held in a pool of the local node. */
   readLocks(pool: string): readonly ResourceLock[];
-  /** Called when an idle period ends, that is, when `isInUse` changes from false to true. */
+  /** Handles the end of an idle period, that is, when `isInUse` changes from false to true. */
   onIdleEnd(): void;
   /** Dispatches a `measured` event before it returns. */
   sample(): void;
-  /** Called with the highest job ID so far, before any client sees it. */
+  /** Reserves the IDs up to the highest job ID so far, before any client sees it. */
   reserveJobIds(job: number): void;
 }
 

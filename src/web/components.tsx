@@ -3,7 +3,10 @@ import type { RenderableProps } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { nodeHref, parseRoute } from './route.ts';
 
-/** The heading of a view, with a link back to the overview. `title` names the browser window. */
+/**
+ * Renders the heading of a view, with a link back to the overview. `title` names the browser
+ * window.
+ */
 export function Heading({ title, children }: RenderableProps<{ title: string }>) {
   useLayoutEffect(() => {
     document.title = `dsh: ${title}`;
@@ -17,7 +20,7 @@ export function Heading({ title, children }: RenderableProps<{ title: string }>)
   );
 }
 
-/** A section with a heading. `name` is its CSS class. */
+/** Renders a section with a heading. `name` is its CSS class. */
 export function Section(props: RenderableProps<{ name: string; title: string }>) {
   return (
     <section class={props.name} aria-label={props.title}>
@@ -27,7 +30,7 @@ export function Section(props: RenderableProps<{ name: string; title: string }>)
   );
 }
 
-/** A list of statistics, by label. Undefined and empty values are omitted. */
+/** Renders a list of statistics, by label. Undefined and empty values are omitted. */
 export function Stats({ values }: { values: Record<string, string | number | undefined> }) {
   const known = Object.entries(values).filter(([, value = '']) => value !== '');
   return (
@@ -42,12 +45,12 @@ export function Stats({ values }: { values: Record<string, string | number | und
   );
 }
 
-/** The state of a node or job. */
+/** Renders the state of a node or job. */
 export function Badge({ state }: { state: string }) {
   return <span class={`badge ${state}`}>{state}</span>;
 }
 
-/** A link to a node's page, or nothing if the name is empty. */
+/** Renders a link to a node's page, or nothing if the name is empty. */
 export function NodeLink({ name, children = name }: RenderableProps<{ name: string }>) {
   return name ? <a href={nodeHref(name)}>{children}</a> : null;
 }

@@ -5,7 +5,9 @@ import { formatBytes, formatPercent, formatSeconds } from './format.ts';
 import { jobHref } from './route.ts';
 import { type Column, SortableTable } from './sortable-table.tsx';
 
-/** The GPUs and their holders, or nothing if there are none. A job's page omits the holders. */
+/**
+ * Renders the GPUs and their holders, or nothing if there are none. A job's page omits the holders.
+ */
 export function GpuSection({ gpus, isOfJob }: { gpus: readonly GpuRow[]; isOfJob?: boolean }) {
   if (gpus.length === 0) return null;
   return (

@@ -11,7 +11,7 @@ import { nodeHref } from './route.ts';
 
 const HINT = 'Hover over a node or use the arrow keys. Press Enter to open it.';
 
-/** The heat map, a description of the hovered or focused node, and the legend. */
+/** Renders the heat map, a description of the hovered or focused node, and the legend. */
 export function HeatMap({ nodes, metric }: { nodes: readonly NodeStatus[]; metric: HeatMetric }) {
   const [activeName, setActiveName] = useState('');
   const active = nodes.find(({ name }) => name === activeName);

@@ -12,7 +12,7 @@ const HEIGHT_PX = 160;
 /** The shortest time span that a chart shows. */
 const SPAN_MINUTES_MIN = 1;
 
-/** The charts of a node, or without `node`, of the cluster. */
+/** Renders the charts of a node, or without `node`, of the cluster. */
 export function HistoryCharts({ node }: { node?: string }) {
   const query = node ? `?node=${encodeURIComponent(node)}` : '';
   const history = useApi('history', query, Math.floor(performance.now() / POLL_MS));

@@ -11,7 +11,7 @@ import type { Model } from './model.ts';
 import { formatJobPath } from './route.ts';
 import { type Column, SortableTable } from './sortable-table.tsx';
 
-/** The page of the job whose `formatJobPath` is `name`. */
+/** Renders the page of the job whose `formatJobPath` is `name`. */
 export function JobPage({ nodes, jobs, name }: Model & { name: string }) {
   const job = jobs.find((each) => formatJobPath(each) === name);
   if (!job) return <Heading title="unknown job">Not a recent job; try dshctl jobs ID</Heading>;

@@ -32,7 +32,9 @@ export function heatLevelOf(node: NodeStatus, metric: HeatMetric): number | unde
 }
 
 const IDLE_UTILIZATION = 0.02;
-/** Above this memory use, a node is chosen only as a last resort (core/placement/evaluate.ts). */
+/**
+ * The memory use above which a node is chosen only as a last resort (core/placement/evaluate.ts).
+ */
 const FULL_MEMORY_UTILIZATION = 0.95;
 
 /**

@@ -8,7 +8,7 @@ import { HistoryCharts } from './history-charts.tsx';
 import type { Model } from './model.ts';
 import { QueueView } from './queue.tsx';
 
-/** The page of the named node. */
+/** Renders the page of the named node. */
 export function NodePage({ self, nodes, jobs, name }: Model & { name: string }) {
   const node = nodes.find((each) => each.name === name);
   if (!node) return <Heading title={`node ${name}`}>{name} is not in the cluster file</Heading>;

@@ -14,7 +14,7 @@ import { NodeTable } from './tables.tsx';
 /** The heat map's cells are big enough for names if the cluster has at most this many nodes. */
 const LABELED_NODES_MAX = 64;
 
-/** The overview page. */
+/** Renders the overview page. */
 export function Overview({ self, nodes, jobs }: Model) {
   const [layout, layoutButtons] = useChoice('Show nodes as', ['map', 'table']);
   const [metric, metricButtons] = useChoice('Color by', ['busy', 'used', 'reserved', 'memory']);

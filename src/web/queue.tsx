@@ -18,7 +18,7 @@ import { Timeline } from './timeline.tsx';
 
 const INITIAL_ROWS_PER_GROUP = 15;
 
-/** The job counts, a table that the user can filter, and the timeline. */
+/** Renders the job counts, a table that the user can filter, and the timeline. */
 export function QueueView({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
   const [filter, setFilter] = useState('');
   const [limit, setLimit] = useState(INITIAL_ROWS_PER_GROUP);

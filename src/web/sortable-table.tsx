@@ -8,20 +8,20 @@ export interface Column<Item> {
   /** The CSS classes of its cells. `number` aligns right, and `optional` is hidden on a phone. */
   readonly class?: string;
   render(item: Item): ComponentChildren;
-  /** Makes the column sortable. */
+  /** Compares two items, which makes the column sortable. */
   compare?(a: Item, b: Item): number;
 }
 
 interface TableProps<Item> {
   readonly caption: string;
-  /** The first column is the row header. */
+  /** The table's columns, of which the first is the row header. */
   readonly columns: readonly Column<Item>[];
   readonly items: readonly Item[];
   keyOf(item: Item): string;
   rowProps?(item: Item): { class: string; style: string };
 }
 
-/** A table that is initially sorted by its first column, if that column is sortable. */
+/** Renders a table that is initially sorted by its first column, if that column is sortable. */
 export function SortableTable<Item>({
   caption,
   columns,

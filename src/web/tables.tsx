@@ -7,7 +7,7 @@ import { formatBytes, formatCpus, formatFreeGpus, formatLoad } from './format.ts
 import { compareNaturally, type Model } from './model.ts';
 import { type Column, SortableTable } from './sortable-table.tsx';
 
-/** The sortable table of nodes. */
+/** Renders the sortable table of nodes. */
 export function NodeTable({ nodes }: Pick<Model, 'nodes'>) {
   const caption = 'Nodes; select a column header to sort';
   const hasGpus = nodes.some(({ gpus }) => gpus);

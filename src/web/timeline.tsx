@@ -5,7 +5,9 @@ import { type Bar, layOutJobs, userColorIndex } from './layout.ts';
 import type { Model } from './model.ts';
 import { jobHref } from './route.ts';
 
-/** The timeline. It is hidden from screen readers, because the job table has the same data. */
+/**
+ * Renders the timeline. It is hidden from screen readers, because the job table has the same data.
+ */
 export function Timeline({ jobs }: Pick<Model, 'jobs'>) {
   const { rows, windowSeconds, omittedNodes } = layOutJobs(jobs);
   if (rows.length === 0) return null;

@@ -43,7 +43,7 @@ export function checkRequest(request: IncomingMessage): Rejection | undefined {
   return undefined;
 }
 
-/** `NAME[:PORT]`, where NAME may be an IPv6 address in brackets. */
+/** Matches `NAME[:PORT]`, where NAME may be an IPv6 address in brackets. */
 const HOST_HEADER = /^(\[[^\]]*\]|[^:]*)(?::\d{1,5})?$/;
 
 /**

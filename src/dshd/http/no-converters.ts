@@ -1,5 +1,5 @@
 /**
- * A stub that replaces the JSON Schema converters of hono-openapi in the bundle
+ * Replaces the JSON Schema converters of hono-openapi with a stub in the bundle
  * (rolldown.config.mjs). The converters import zod and other optional libraries, and only the
  * generator of docs/reference/openapi.json needs them.
  */

@@ -18,9 +18,9 @@ import type { RouteSources } from './routes.ts';
 
 const CONNECTIONS_MAX = 512;
 const HEADER_BYTES_MAX = 8192;
-/** A client that takes longer to send its request is disconnected. */
+/** How long a client may take to send its request before it is disconnected. */
 const REQUEST_TIMEOUT_MS = 10_000;
-/** A connection is closed if neither side sends anything for this long. */
+/** How long a connection stays open if neither side sends anything. */
 const IDLE_TIMEOUT_MS = 30_000;
 
 interface HttpContext extends RouteSources {

@@ -5,8 +5,9 @@ import { readText } from '../../os/read-files.ts';
 import { getUserName } from './user-names.ts';
 
 /**
- * Any user can lengthen the kernel's socket list. Beyond about 10,000 sockets, the daemon pauses
- * between reads, so that reading takes a bounded share of its time.
+ * The size of the kernel's socket list up to which it is read without pauses. Any user can lengthen
+ * that list. Beyond about 10,000 sockets, the daemon pauses between reads, so that reading takes a
+ * bounded share of its time.
  */
 const UNTHROTTLED_CHARACTERS_MAX = 1_000_000;
 const CHARACTERS_PER_PAUSE_MS = 1000;

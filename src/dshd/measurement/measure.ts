@@ -166,7 +166,10 @@ function createRunnableCounter(procfs: string, readClockMs: () => number): () =>
   };
 }
 
-/** PROC_PID_INIT_INO from the kernel's include/linux/proc_ns.h, a stable interface. */
+/**
+ * The link target of the initial PID namespace. Its number is PROC_PID_INIT_INO from the kernel's
+ * include/linux/proc_ns.h, a stable interface.
+ */
 const INITIAL_PID_NAMESPACE = 'pid:[4026531836]';
 
 /**
@@ -176,10 +179,10 @@ const INITIAL_PID_NAMESPACE = 'pid:[4026531836]';
 const SCANNED_THREADS_MAX = 500;
 
 /**
- * After a scan, the next one is delayed by this much for each thread that was read. Reading a
- * thread takes about 15 us (Node 20, Linux 6.18, 2026), so this pause keeps the scans below 0.5 %
- * of a core. The pause depends on the thread count, not on the measured duration of the scan. A
- * scan can take very long on a busy node, which is just when fresh counts matter most.
+ * The delay before the next scan, for each thread that the last one has read. Reading a thread
+ * takes about 15 us (Node 20, Linux 6.18, 2026), so this pause keeps the scans below 0.5 % of a
+ * core. The pause depends on the thread count, not on the measured duration of the scan. A scan can
+ * take very long on a busy node, which is just when fresh counts matter most.
  */
 const PAUSE_MS_PER_THREAD = 3;
 

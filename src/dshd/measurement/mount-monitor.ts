@@ -12,7 +12,10 @@ import { readText } from '../../os/read-files.ts';
 import { isLoopback } from '../network/address-resolver.ts';
 import type { DshdOptions } from '../options.ts';
 
-/** After a failure, the interval doubles up to a limit, because the kernel may log each denial. */
+/**
+ * The first interval after a failure. It doubles up to a limit, because the kernel may log each
+ * denial.
+ */
 const RETRY_MS_MIN = 1000;
 const RETRY_MS_MAX = 30_000;
 const RECHECK_MS = 300_000;
@@ -78,7 +81,10 @@ async function canMountFor(uid: number): Promise<boolean> {
   return probe.exitCode === 0;
 }
 
-/** Root needs no user namespace, but it needs a capability that containers usually drop. */
+/**
+ * Returns whether root may mount. It needs no user namespace, but it needs a capability that
+ * containers usually drop.
+ */
 function mayRootMount(): boolean {
   const bounds = /^CapBnd:\s*(\w+)/m.exec(readText('/proc/self/status') ?? '')?.[1];
   return bounds === undefined || (BigInt(`0x${bounds}`) & CAP_SYS_ADMIN) !== 0n;

@@ -21,7 +21,9 @@ const PCI_VENDOR = '0x10de';
 /** The PCI classes of VGA and 3D controllers. */
 const PCI_CLASSES = /^0x030[02]/;
 const FORMAT = '--format=csv,noheader,nounits';
-/** Readings arrive every second. A GPU whose last reading is older than this is unresponsive. */
+/**
+ * The age of its last reading at which a GPU counts as unresponsive. Readings arrive every second.
+ */
 const STALE_MS = 10_000;
 /**
  * The bounds of the exponential backoff between restarts of nvidia-smi. The monitor never gives up,
@@ -29,7 +31,9 @@ const STALE_MS = 10_000;
  */
 const BACKOFF_MS = { min: 1000, max: 60_000 } as const;
 const PROCESS_POLL_INTERVAL_MS = 5000;
-/** The processes are also listed once a GPU's memory use has changed by this much, to find its user. */
+/**
+ * The change in a GPU's memory use that causes an extra listing of the processes, to find its user.
+ */
 const MEMORY_CHANGE_BYTES = 256 * 2 ** 20;
 const LINE_BYTES_MAX = 4096;
 
@@ -72,7 +76,7 @@ class GpuQuery {
   #restartTimer: NodeJS.Timeout | undefined;
   #backoffMs: number = BACKOFF_MS.min;
   #isClosed = false;
-  /** False if the latest attempt to start the program has failed. */
+  /** Whether nvidia-smi is available: false if the latest attempt to start it has failed. */
   hasNvidiaSmi = true;
 
   constructor(environment: NodeJS.ProcessEnv, onReading: (reading: GpuReading) => void) {

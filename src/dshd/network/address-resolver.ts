@@ -10,7 +10,10 @@ import { isIP } from 'node:net';
 import { addressesOf, type ClusterNode } from '../../core/cluster/cluster.ts';
 
 const RETRY_MS = 10_000;
-/** Addresses rarely change, but a daemon runs for months. */
+/**
+ * The interval at which names are resolved again. Addresses rarely change, but a daemon runs for
+ * months.
+ */
 const REFRESH_MS = 300_000;
 const CONCURRENT_LOOKUPS = 16;
 
@@ -25,14 +28,14 @@ interface AddressResolverOptions {
    */
   resolve?(name: string): Promise<readonly string[]>;
   /**
-   * Called when the addresses of a node change. Receives the node's ID and all of its addresses,
+   * Handles a change of a node's addresses. Receives the node's ID and all of its addresses,
    * preferred ones first.
    */
   onChange(node: number, addresses: readonly string[]): void;
-  /** Called with a name whose lookup has failed. Each name is reported only once. */
+  /** Reports a name whose lookup has failed. Each name is reported only once. */
   onUnresolved(name: string): void;
   /**
-   * Called with the nodes that were skipped because they have no loopback address and
+   * Reports the nodes that were skipped because they have no loopback address and
    * `allowsNonLoopback` is false.
    */
   onUntrusted(names: readonly string[]): void;

@@ -37,7 +37,7 @@ interface DiscovererOptions {
   readonly udp: DatagramPort;
   readonly log: Log;
   getHandshakeContext(): HandshakeContext;
-  /** Called when `listNodes` has changed, with the node that was added or updated, if any. */
+  /** Handles a change of `listNodes`, given the node that was added or updated, if any. */
   onChange(admitted?: ClusterNode): void;
 }
 

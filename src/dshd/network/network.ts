@@ -39,9 +39,9 @@ interface NetworkOptions extends Omit<TunnelOptions, 'routes'> {
   readonly port: number;
   readonly listen: string | undefined;
   getHandshakeContext(): HandshakeContext;
-  /** Called with each valid handshake packet that belongs to discovery, and its source address. */
+  /** Handles each valid handshake packet that belongs to discovery, given its source address. */
   onDescription(handshake: Handshake, source: string): void;
-  /** Called when a valid gossip packet has arrived from a node over UDP. */
+  /** Records that a valid gossip packet has arrived from a node over UDP. */
   onSeen(node: number): void;
 }
 

@@ -34,7 +34,7 @@ export interface TunnelOptions {
   routes(): Routes;
   /** Processes a gossip packet, and returns whether it was valid and new. */
   onPacket(from: number | undefined, bytes: Uint8Array): boolean;
-  /** Called when a tunnel claims to lead to a node that neither UDP nor a tunnel reaches yet. */
+  /** Handles a tunnel that claims to lead to a node that neither UDP nor a tunnel reaches yet. */
   onOpen(node: number): void;
 }
 
@@ -76,12 +76,12 @@ interface TunnelState extends TunnelOptions {
   readonly waitingClients: Set<Socket>;
 }
 
-/** An unused tunnel is closed after this time. */
+/** The time after which an unused tunnel is closed. */
 const IDLE_TIMEOUT_MS = 20_000;
 /** The time limit for a tunnel's first login. It allows for a ProxyCommand that takes two minutes. */
 const LOGIN_TIMEOUT_MS = 150_000;
 /**
- * A tunnel is closed after this many lines without a valid packet. The limit allows for a
+ * The number of lines without a valid packet after which a tunnel is closed. The limit allows for a
  * login banner.
  */
 const LINES_WITHOUT_PACKET_MAX = 500;

@@ -16,13 +16,16 @@ import { readPeerUid } from '../../os/sockets/unix-sockets.ts';
 /** The user at the other end of a connection. */
 interface PeerUser {
   readonly uid: number;
-  /** Missing for root and the daemon's own user, who may claim any name. */
+  /** The user's name. Missing for root and the daemon's own user, who may claim any name. */
   readonly name?: string;
 }
 
 const UNIDENTIFIED = 'dshd cannot load dsh-addon.node to identify you: check its installation';
 const LOOKUP_TIMEOUT_MS = 10_000;
-/** Lookups run one at a time, so that a flood of connections cannot cause a flood of processes. */
+/**
+ * The latest lookup, for which the next one waits. Lookups run one at a time, so that a flood of
+ * connections cannot cause a flood of processes.
+ */
 let lastLookup: Promise<PeerUser | undefined> = Promise.resolve(undefined);
 
 interface VerifierHandlers {
