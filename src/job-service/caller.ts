@@ -23,8 +23,9 @@ const installedMs = readInstallationTimeMs();
 type Caller = JobServiceRequest<'submit'>['caller'];
 
 /**
- * Jobs are children of the service, and inherit what it cannot change about itself. If the caller's
- * job would suffer from that, the service exits, and the caller starts a better one.
+ * Checks that this service suits the caller. Jobs are children of the service, and inherit what it
+ * cannot change about itself. If the caller's job would suffer from that, the service exits, and
+ * the caller starts a better one.
  *
  * @throws If the caller and the unfinished jobs need different services.
  */
@@ -60,7 +61,7 @@ function isFromThisSandbox(job: Job): boolean {
   return job.sandbox === sandbox;
 }
 
-/** The client then starts another service, and repeats its request. */
+/** Commits the store and exits. The client then starts another service, and repeats its request. */
 function commitAndExit({ store }: Service): never {
   store.commit();
   process.exit(0);
@@ -99,7 +100,7 @@ function hasIdlePolicy(pid: number): boolean {
   return readProcess(pid)?.schedulingPolicy === SCHED_IDLE;
 }
 
-/** A negative resource limit means unlimited. */
+/** Returns whether a resource limit is lower than another. A negative one means unlimited. */
 function isLowerLimit(limit: number, other: number): boolean {
   return limit >= 0 && (other < 0 || limit < other);
 }

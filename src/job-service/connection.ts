@@ -109,7 +109,10 @@ async function handleRequest(
   }
 }
 
-/** A channel comes from a remote node, which must not name local processes or read their environment. */
+/**
+ * Handles a request from a batch job's channel. A channel comes from a remote node, which must not
+ * name local processes or read their environment.
+ */
 function handleChannelRequest(
   service: Service,
   client: Socket,

@@ -7,7 +7,10 @@ import { sandbox } from './sandbox.ts';
 import type { Service } from './service-state.ts';
 import { sendDueSignals } from './supervision.ts';
 
-/** A long queue takes longer to plan, so delays grow with that time, to leave some for requests. */
+/**
+ * The delay between cycles as a multiple of the planning time. A long queue takes longer to plan,
+ * and some time must be left for requests.
+ */
 const CYCLE_DELAY_FACTOR = 4;
 const PUBLISH_DELAY_FACTOR = 100;
 const CYCLE_DELAY_MS_MAX = 1000;
@@ -21,7 +24,11 @@ export class CycleRunner {
   #planningMs = 0;
   #publishTimer: NodeJS.Timeout | undefined;
 
-  /** @param onCycle Learns whether a cycle has found unfinished jobs or failed to commit. */
+  /**
+   * Creates a runner that has no cycle due.
+   *
+   * @param onCycle Learns whether a cycle has found unfinished jobs or failed to commit.
+   */
   constructor(service: Service, onCycle: (hasWork: boolean) => void) {
     this.#service = service;
     this.#onCycle = onCycle;

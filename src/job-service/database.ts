@@ -4,8 +4,9 @@ import { orUndefined } from '../core/result.ts';
 import { type Database, openDatabase } from './sqlite.ts';
 
 /**
- * Entry N upgrades version N, which `user_version` holds. Never edit an entry: append one, and add a
- * fixture to test/fixtures/job-stores. `record` and `launch` hold the JSON of `Job`, `Task` and `Launch`.
+ * The schema migrations. Entry N upgrades version N, which `user_version` holds. Never edit an
+ * entry: append one, and add a fixture to test/fixtures/job-stores. `record` and `launch` hold the
+ * JSON of `Job`, `Task` and `Launch`.
  */
 export const migrations = [
   `CREATE TABLE jobs (
@@ -27,7 +28,10 @@ export const migrations = [
    CREATE INDEX submitters_by_process ON submitters (process, has_acknowledged);`,
 ];
 
-/** Half of this is enough to record the outcomes of several thousand tasks. */
+/**
+ * The space that is reserved for a full disk. Half of this is enough to record the outcomes of
+ * several thousand tasks.
+ */
 const RESERVE_BYTES = 4 * 1024 * 1024;
 const PAGE_BYTES = 4096;
 const ERASURE_SUFFIX = '-erase';
@@ -87,7 +91,10 @@ export function toErasableJson(value: unknown): string {
   return ' '.repeat(PAGE_BYTES) + JSON.stringify(value);
 }
 
-/** Call it before deleting secrets. The request is a sentinel file, so that it outlasts a crash. */
+/**
+ * Requests that `eraseIfRequested` erase deleted rows from the disk. Call it before deleting
+ * secrets. The request is a sentinel file, so that it outlasts a crash.
+ */
 export function requestErasure(path: string): void {
   writeFileSync(path + ERASURE_SUFFIX, '');
 }

@@ -16,9 +16,12 @@ import { getDaemon, getPublicLabel } from './publish.ts';
 import type { Dispatch, Service } from './service-state.ts';
 import { assignSupervisor } from './supervisor-pool.ts';
 
-/** With less free space, a job would lose its output, and the store could not renew its reserve. */
+/**
+ * The free disk space that jobs need. With less, a job would lose its output, and the store could
+ * not renew its reserve.
+ */
 const FREE_BYTES_MIN = 16 * 1024 * 1024;
-/** However short its --wait, a task gives the nodes this long to make an offer. */
+/** How long a task gives the nodes to make an offer, however short its --wait. */
 const OFFER_TIME_MS = 500;
 const ORPHAN_INTERVAL_MS = 60_000;
 

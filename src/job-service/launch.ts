@@ -49,7 +49,10 @@ function buildEnvironment(service: Service, { job, task }: JobTask, launch: Laun
   return environment;
 }
 
-/** These are not stored, because the installation that has submitted the job may be gone by now. */
+/**
+ * Returns the arguments of the dsh that runs a batch job. They are not stored, because the
+ * installation that has submitted the job may be gone by now.
+ */
 function buildBatchArguments({ job, task }: JobTask): string[] {
   const { only, exclude, cpus, memoryBytes, wait } = job.constraints;
   const { gpus, gpuMemoryBytes, isFractional, skipsCpuWait } = wait!;
@@ -67,7 +70,7 @@ function buildBatchArguments({ job, task }: JobTask): string[] {
   return [...options, program, '--run', 'batch', formatAttemptName({ job, task })];
 }
 
-/** If the submitter's login has ended, substitutes the credentials of a later one. */
+/** Substitutes the credentials of a later login, if that of the submitter has ended. */
 function renewCredentials({ credentials }: Service, entries: readonly string[]): readonly string[] {
   const paths = entries.filter(isCredential).map((entry) => entry.replace(/^[^/]*/, ''));
   if (credentials.length === 0 || paths.every((path) => !path || existsSync(path))) return entries;

@@ -30,7 +30,7 @@ import type { Service } from './service-state.ts';
 import { JobStore } from './store.ts';
 import { checkProcesses } from './supervision.ts';
 
-/** Ticks enforce deadlines, and notice processes that have died. */
+/** The interval between ticks, which enforce deadlines, and notice processes that have died. */
 const TICK_MS = 1000;
 const IDLE_TICKS = 5;
 const POLL_TICKS = 8;
@@ -88,7 +88,10 @@ function tick(): void {
   service.wake();
 }
 
-/** A job that was stored in a deleted or moved database would be lost. */
+/**
+ * Exits if the job directory has been moved or its files deleted, because a job that was stored in
+ * such a database would be lost.
+ */
 function exitIfDeleted(): void {
   const isInPlace = orUndefined(() => statSync(directory).ino === statSync('.').ino);
   const files = [jobFiles.socket, JOB_FRAME_SOCKET, jobFiles.database];

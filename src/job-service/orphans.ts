@@ -1,6 +1,7 @@
 /**
- * After a crash of the agent or of this node, remote commands may keep running as _orphans_. An agent
- * stops them when it gets a command, but pending jobs send it none, however long an orphan blocks them.
+ * Makes the agent stop _orphans_: remote commands that keep running after a crash of the agent or
+ * of this node. An agent stops them when it gets a command, but pending jobs send it none, however
+ * long an orphan blocks them.
  */
 import { ORPHAN_STOPPER_NAME } from '../core/names.ts';
 import type { Job } from '../core/detached/job.ts';

@@ -11,7 +11,7 @@ import { queryJobs } from './queries.ts';
 import type { DaemonSession, Service } from './service-state.ts';
 
 const FINISHED_TASKS_MAX = 200;
-/** A copy of another node's job is stale after this long without a successful poll. */
+/** The time without a successful poll after which a copy of another node's job is stale. */
 const STALE_MS = 20_000;
 const user = readUser().name;
 
@@ -71,7 +71,10 @@ function getVersion({ job, task, group }: JobRow): string {
   ].join();
 }
 
-/** Error messages may name the owner's files, so they are not published. */
+/**
+ * Returns the report of a row that other users may see. Error messages may name the owner's files,
+ * so they are not published.
+ */
 function toPublicReport(row: JobRow): JobReport {
   const { pendingReason } = row.task;
   const reason =

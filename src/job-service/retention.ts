@@ -7,7 +7,10 @@ import type { JobStore } from './store.ts';
 
 const RETENTION_MS = 30 * 86_400_000;
 const LOG_BYTES_MAX = 4 * 2 ** 30;
-/** A few verbose jobs must not displace the many short logs that hold results. */
+/**
+ * The size above which a log is evicted first. A few verbose jobs must not displace the many short
+ * logs that hold results.
+ */
 const LARGE_LOG_BYTES = 2 ** 20;
 
 /** Deletes the jobs that finished 30 days ago and have no dependents, and the logs that exceed the limit. */

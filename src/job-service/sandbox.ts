@@ -15,7 +15,10 @@ const SINGLE_UID_MAP = /^\s*\d+\s+\d+\s+1\s*$/;
 /** A digest of the sandbox's mounts, or undefined outside a sandbox. */
 export const sandbox = identifySandbox();
 
-/** bubblewrap, Apptainer and unshare map a single user ID, whereas a host or a container has many. */
+/**
+ * Returns a digest of the sandbox's mounts, or undefined outside a sandbox. bubblewrap, Apptainer
+ * and unshare map a single user ID, whereas a host or a container has many.
+ */
 function identifySandbox(): string | undefined {
   if (!SINGLE_UID_MAP.test(readProcessFile(process.pid, 'uid_map') ?? '')) return undefined;
   const mounts = [...readLocalMounts().mounts].map(([point, { root }]) => [point, root]);

@@ -11,11 +11,11 @@ export interface Service {
   readonly store: JobStore;
   /** The plan of the latest cycle. */
   schedule: Schedule;
-  /** By task number. */
+  /** The dispatches in progress, by task number. */
   readonly dispatches: Map<number, Dispatch>;
   /** The channels to running batch jobs, by task number. */
   readonly channels: Map<number, Writable>;
-  /** By `Job.daemonSocket`. */
+  /** The connections to daemons, by `Job.daemonSocket`. */
   readonly daemons: Map<string, DaemonSession>;
   /** The functions to call after each cycle. */
   readonly waiters: Set<() => void>;

@@ -24,7 +24,10 @@ export class JobStore {
   readonly #database: Database;
   readonly #statements = new Map<string, ReturnType<Database['prepare']>>();
   readonly #cache = new Map<number, Job>();
-  /** May include jobs that have finished since the last call of `listUnfinished`. */
+  /**
+   * The unfinished jobs, and possibly some that have finished since the last call of
+   * `listUnfinished`.
+   */
   readonly #unfinished: Set<Job>;
   /** The job of each task whose change is not committed, by task number. */
   readonly #dirty = new Map<number, Job>();

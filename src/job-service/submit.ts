@@ -19,7 +19,10 @@ import { changeTasks } from './supervision.ts';
 export type NewJob = Pick<JobServiceRequest<'submit'>, 'submission' | 'launch' | 'submitters'>;
 
 const COMMAND_CHARACTERS_MAX = 1000;
-/** If dshd takes longer to respond, the job is accepted and stays pending. */
+/**
+ * How long a submission waits for dshd. If it takes longer to respond, the job is accepted and
+ * stays pending.
+ */
 const DAEMON_TIMEOUT_MS = 15_000;
 
 /**

@@ -44,7 +44,7 @@ import { type Service, waitForCycle } from './service-state.ts';
 import { NO_NEXT_TASK, waitForNextTask } from './supervisor-pool.ts';
 
 const SIGKILL = 9;
-/** Tells this boot's process IDs from those of earlier ones. */
+/** The boot ID, which tells this boot's process IDs from those of earlier ones. */
 export const bootId = readBootId() ?? '';
 
 /**
@@ -104,7 +104,10 @@ function applyReport(
   };
 }
 
-/** A client that has exited since the report has left its process ID to others. */
+/**
+ * Returns the identity of a reported client, if it is still the supervisor's child. A client that
+ * has exited since the report has left its process ID to others.
+ */
 function identifyClient({ supervisor }: Task, pid: number): ProcessIdentity | undefined {
   const found = pid > 0 ? readProcess(pid) : undefined;
   if (!found || found.parent !== supervisor!.pid) return undefined;
@@ -146,7 +149,10 @@ export function checkProcesses(service: Service): void {
   }
 }
 
-/** A client that has lost its supervisor cancels its command, and must be gone before any retry. */
+/**
+ * Returns whether a task's supervisor or client is still running. A client that has lost its
+ * supervisor cancels its command, and must be gone before any retry.
+ */
 function hasLiveProcess({ supervisor, client }: Task): boolean {
   if (supervisor?.bootId !== bootId) return false;
   return isAlive(supervisor) || (client !== undefined && isAlive(client));
@@ -198,14 +204,17 @@ function updateAndWake(service: Service, job: Job, task: Task): void {
   service.wake();
 }
 
-/** Returns false if the task cannot be reached yet. */
+/** Sends a signal to a task. Returns false if the task cannot be reached yet. */
 function sendSignal({ channels }: Service, { job, task }: JobTask, signal: JobSignal): boolean {
   if (!job.batch) return signalClient(task, signal.signal);
   channels.get(task.number)?.write(encodeResponse(SIGNAL_KEY, signal));
   return channels.has(task.number);
 }
 
-/** The client forwards the signal to the command. */
+/**
+ * Signals a task's client, which forwards the signal to the command. Returns false if there is
+ * none.
+ */
 function signalClient({ client, supervisor }: Task, signal: number): boolean {
   if (!client || supervisor?.bootId !== bootId) return false;
   if (signal === SIGKILL) killTree(client);

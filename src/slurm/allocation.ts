@@ -1,7 +1,8 @@
 /**
- * The job of an srun outside any job is an _allocation_: a batch job without a script. srun runs its
- * step on the job's node through a foreground dsh, and that step joins the allocation. It sends its
- * process ID, receives the job's environment, and finally sends its exit status.
+ * Implements the job of an srun outside any job, which is an _allocation_: a batch job without a
+ * script. srun runs its step on the job's node through a foreground dsh, and that step joins the
+ * allocation. It sends its process ID, receives the job's environment, and finally sends its exit
+ * status.
  */
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -47,7 +48,10 @@ export async function joinAllocation(runStep: () => Promise<number>): Promise<nu
   return status;
 }
 
-/** The step must not keep using resources that are no longer reserved. */
+/**
+ * Kills this process and its descendants, because the step must not keep using resources that are
+ * no longer reserved.
+ */
 function killStep(): void {
   for (const member of listProcessTree(process.pid).toReversed()) signalProcess(member, 'SIGKILL');
 }

@@ -35,7 +35,7 @@ import { callService, describeTask, getBatchOptions, isJobTerminating } from './
 import { formatTimestamp } from './value-formats.ts';
 
 const POLL_INTERVAL_MS = 100;
-/** Only these signals are safe to raise: others would start the Node.js debugger or dump core. */
+/** The signals that are safe to raise. Others would start the Node.js debugger or dump core. */
 const RAISABLE_SIGNALS = ['SIGKILL', 'SIGTERM', 'SIGINT', 'SIGHUP', 'SIGUSR2'];
 /** Captures the interpreter of a #! line, and its optional argument. */
 const SHEBANG = /^#![ \t]*(\S*)[ \t]*(.*\S)?/;
@@ -44,7 +44,7 @@ const SHEBANG = /^#![ \t]*(\S*)[ \t]*(.*\S)?/;
 interface Attempt extends BatchProcesses {
   /** The job's standard error. */
   errorDescriptor: number;
-  /** Set by SIGTERM. Resolves once the output file says why. */
+  /** The termination that SIGTERM has begun. It resolves once the output file says why. */
   termination?: Promise<void>;
 }
 

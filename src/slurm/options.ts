@@ -20,7 +20,7 @@ export interface OptionTable {
    * to run.
    */
   readonly stopsAtOperand?: boolean;
-  /** For the help: what the example does, and its command line. */
+  /** The example in the help: what it does, and its command line. */
   readonly example: readonly [purpose: string, commandLine: string];
 }
 
@@ -42,7 +42,7 @@ export interface ParsedOptions {
     parse: (text: string) => Value | undefined,
     expected: string,
   ): Value | undefined;
-  /** Like `read`, for a value that must match a pattern. */
+  /** Returns the option's last value as `read` does, and requires it to match a pattern. */
   match(name: string, pattern: RegExp, expected: string): string | undefined;
   readonly operands: readonly string[];
 }

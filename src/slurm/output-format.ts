@@ -9,9 +9,9 @@ export type Field<Key> = readonly [letter: string, name: string, title: string, 
 
 interface Column<Key> {
   readonly field: Field<Key>;
-  /** In both syntaxes, a dot before the width requests this. */
+  /** Whether the value is right-aligned. In both syntaxes, a dot before the width requests this. */
   readonly isRightAligned: boolean;
-  /** If 0, the value is neither padded nor truncated. */
+  /** The column's width. If 0, the value is neither padded nor truncated. */
   readonly width: number;
   readonly suffix: string;
 }

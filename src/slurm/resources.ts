@@ -17,9 +17,9 @@ export interface Resources {
   readonly gpuModel: string;
   /** The memory of each GPU, or if `gpus` is 0, the size of a fractional GPU. */
   readonly gpuMebibytes: number;
-  /** From --nodelist: the nodes that the job may run on, or empty for any node. */
+  /** The nodes that the job may run on (--nodelist), or empty for any node. */
   readonly only: readonly string[];
-  /** From --exclude: the nodes that the job must not run on. */
+  /** The nodes that the job must not run on (--exclude). */
   readonly excluded: readonly string[];
   /** The environment variables through which Slurm reports the allocation to a job. */
   readonly allocationEnvironment: Readonly<Record<string, string>>;

@@ -16,7 +16,7 @@ interface Step {
   readonly taskCount: number;
   /** The value of SLURM_CPUS_PER_TASK, which may be the job's. */
   readonly cpusPerTask: string | undefined;
-  /** If 0, each task sees all of the step's GPUs. */
+  /** The number of GPUs for each task. If 0, each task sees all of the step's GPUs. */
   readonly gpusPerTask: number;
   /** The step's GPUs, as indices into the job's. */
   readonly gpuIndices: readonly number[];

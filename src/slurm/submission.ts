@@ -23,7 +23,7 @@ import { parseTimeLimit, parseTimestamp } from './value-formats.ts';
 
 type Batch = NonNullable<Submission['batch']>;
 
-/** A job that loses its node is requeued this many times, like Slurm's MaxBatchRequeue. */
+/** How many times a job that loses its node is requeued, like Slurm's MaxBatchRequeue. */
 const REQUEUES_MAX = 5;
 const DAY_MS = 86_400_000;
 const RLIMIT_NOFILE = 7;

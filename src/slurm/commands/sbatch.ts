@@ -21,7 +21,7 @@ const optionTable: OptionTable = {
 
 /** The exit statuses of `INPUT_PROBE_NAME`. */
 const inputStates = { possible: 1, present: 2 };
-/** Like Slurm's max_script_size. */
+/** The size limit of a script, like Slurm's max_script_size. */
 const SCRIPT_BYTES_MAX = 4 * 1024 * 1024;
 /** Matches a #! line that has no carriage return. */
 const UNIX_SHEBANG = /^#![^\r\n]*(\n|$)/;
