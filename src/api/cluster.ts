@@ -11,7 +11,10 @@ export interface SubmitOptions extends CommandOptions, JobOptions, ProcessOption
 
 /** The options of `wait`. */
 export interface WaitOptions extends ProcessOptions {
-  /** If false, failed tasks resolve to their results too. */
+  /**
+   * Whether to reject if a task has failed, which is the default. If false, failed tasks resolve to
+   * their results too.
+   */
   readonly reject?: boolean | undefined;
 }
 

@@ -65,7 +65,10 @@ function unlessAborted<T>(work: Promise<T>, signal?: AbortSignal): Promise<T> {
   return Promise.race([work, aborted]).finally(() => settled.abort());
 }
 
-/** SIGSTKFLT is CANCEL_SIGNAL. The pipes stay open, so that the command can still save its state. */
+/**
+ * Signals the program, and discards its further output. SIGSTKFLT is CANCEL_SIGNAL. The pipes stay
+ * open, so that the command can still save its state.
+ */
 function stop(child: ChildProcess, signal: NodeJS.Signals): void {
   child.kill(signal);
   for (const pipe of [child.stdout, child.stderr]) pipe?.unpipe().resume();

@@ -16,7 +16,10 @@ import { runNativeProgram } from './programs.ts';
 
 /** The options of `run`. */
 export interface RunOptions extends CommandOptions, ProcessOptions, StreamOptions {
-  /** If false, a failed command resolves to its result too. */
+  /**
+   * Whether to reject if the command has failed, which is the default. If false, a failed command
+   * resolves to its result too.
+   */
   readonly reject?: boolean | undefined;
 }
 
@@ -56,7 +59,10 @@ export async function run(
   return result;
 }
 
-/** Without a report, the status is the client's own, as after a usage error. */
+/**
+ * Decodes the client's report of the outcome. Without a report, the status is the client's own, as
+ * after a usage error.
+ */
 function decodeReport(bytes: Uint8Array, status: number) {
   const frame = createFrameSplitter().push(bytes)[0]?.frame;
   const report = frame?.type === 'job-report' ? decodeJobReport(frame.fields) : undefined;

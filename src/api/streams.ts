@@ -60,7 +60,10 @@ async function copyOutput(
   return Buffer.concat(chunks);
 }
 
-/** Leaves stdin open if the input fails, so that the command cannot take a part for the whole. */
+/**
+ * Copies the input to the command's stdin. Leaves stdin open if the input fails, so that the
+ * command cannot take a part for the whole.
+ */
 async function copyInput(input: NonNullable<StreamOptions['input']>, stdin: Writable) {
   const source =
     typeof input === 'string' || input instanceof Uint8Array ? Readable.from([input]) : input;

@@ -9,7 +9,7 @@ export type CommandParameters<Options> =
 /** The options that every function accepts. */
 export interface ProcessOptions {
   readonly cwd?: string | URL | undefined;
-  /** Extends `process.env`. */
+  /** Environment variables that extend `process.env`. */
   readonly env?: NodeJS.ProcessEnv | undefined;
   /** Stops the call, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
@@ -19,7 +19,10 @@ export interface ProcessOptions {
 export interface StreamOptions {
   /** The command's standard input, which is empty by default. */
   readonly input?: string | Uint8Array | Readable | undefined;
-  /** Receives the output instead of the result. A stream is ended, unless it is a standard one. */
+  /**
+   * Where the output goes instead of into the result. A stream is ended, unless it is a standard
+   * one.
+   */
   readonly stdout?: Writable | 'inherit' | 'ignore' | undefined;
   readonly stderr?: StreamOptions['stdout'];
   /** The most bytes to buffer from each of stdout and stderr. Default: 100 MB. */
@@ -28,7 +31,10 @@ export interface StreamOptions {
 
 /** How a command has ended. */
 export interface Outcome {
-  /** A `lost` command may have done any part of its work. A `not-started` one is safe to retry. */
+  /**
+   * The kind of outcome. A `lost` command may have done any part of its work. A `not-started` one
+   * is safe to retry.
+   */
   readonly kind: 'exited' | 'killed' | 'lost' | 'timed-out' | 'not-started';
   /** The exit status as a shell reports it, so 128 plus the number of a fatal signal. */
   readonly exitCode: number;
@@ -38,17 +44,24 @@ export interface Outcome {
 
 const STDERR_CHARACTERS_MAX = 2000;
 
-/** A command has failed, or dsh could not carry out a request. */
+/** The error for a command that has failed, or a request that dsh could not carry out. */
 export class DshError extends Error {
   override readonly name = 'DshError';
-  /** `request-failed` describes `submit`, `wait` or `listNodes` itself, and not a job. */
+  /**
+   * The kind of failure. `request-failed` describes `submit`, `wait` or `listNodes` itself, and not
+   * a job.
+   */
   readonly kind: Outcome['kind'] | 'request-failed';
   readonly exitCode: number;
   /** The buffered output. It is empty for a job, whose output is in `dshctl logs`. */
   readonly stdout: string;
   readonly stderr: string;
 
-  /** @internal */
+  /**
+   * Creates the error for a failure of `subject`.
+   *
+   * @internal
+   */
   constructor(subject: string, { kind, exitCode, reason, stdout = '', stderr = '' }: Failure) {
     const details = reason || stderr.slice(-STDERR_CHARACTERS_MAX);
     super(`${subject}: ${kind.replace('-', ' ')} (status ${exitCode})\n${details}`.trimEnd());
@@ -59,5 +72,9 @@ export class DshError extends Error {
   }
 }
 
-/** @internal */
+/**
+ * The details from which a `DshError` is created.
+ *
+ * @internal
+ */
 type Failure = Omit<Outcome, 'kind'> & Pick<DshError, 'kind'> & Partial<DshError>;
