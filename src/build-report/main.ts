@@ -20,7 +20,7 @@ import { explainLocalBuild, formatSummary, isMostlyLocal } from './summary.ts';
 import { createTrace } from './trace.ts';
 
 const STATUS_COLUMNS_MAX = 500;
-/** After this long without a recipe, the status line disappears, as during `cargo run`. */
+/** The time without a recipe after which the status line disappears, as during `cargo run`. */
 const IDLE_MS = 2000;
 
 const [name, numbers = ''] = process.argv.slice(2);

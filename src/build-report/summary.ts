@@ -10,7 +10,7 @@ import {
   sumRemoteCpuMs,
 } from './progress.ts';
 
-/** Below this share of the CPU time, little was distributed. */
+/** The remote share of the CPU time below which a build counts as mostly local. */
 const REMOTE_SHARE_MIN = 0.3;
 const LISTED_NODES_MAX = 8;
 

@@ -74,7 +74,7 @@ function createSlices(recipes: readonly FinishedRecipe[], originMs: number): Omi
   });
 }
 
-/** Build tools do not reveal a command's target, so this guesses it. */
+/** Names a command by guessing its target, which build tools do not reveal. */
 function nameCommand(command: string): string {
   const script = command.replace(SHELL_PREFIX, '');
   const target = OUTPUT_OPTION.exec(script) ?? SOURCE_FILE.exec(script);

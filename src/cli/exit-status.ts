@@ -6,10 +6,10 @@
 /** The exit statuses that all dshctl commands share. */
 export const dshctlStatuses = {
   success: 0,
-  /** The request failed or a check found a problem. */
+  /** The status if the request failed or a check found a problem. */
   failure: 1,
   usage: 2,
-  /** No daemon is running on the local node. */
+  /** The status if no daemon is running on the local node. */
   noDaemon: 3,
 } as const;
 
@@ -25,8 +25,8 @@ export function exitError(message: string, status: ExitStatus): Error & { status
 }
 
 /**
- * Signals that a child process has failed and has already printed the reason. `reportError` returns
- * the child's status and prints nothing more.
+ * The error for a child process that has failed and has already printed the reason. `reportError`
+ * returns the child's status and prints nothing more.
  */
 export class ReportedFailure extends Error {
   readonly status: number;

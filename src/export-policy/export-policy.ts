@@ -53,7 +53,7 @@ interface ResolvedPaths {
 const CACHED_CONTEXTS_MAX = 200;
 const FILE_TIMEOUT_MS = 30_000;
 const RULE_BYTES_MAX = 4096;
-/** An absolute path without wildcards, other than `/`. */
+/** Matches an absolute path without wildcards, other than `/`. */
 const LITERAL_PATH = /^\/[^*]+$/;
 
 /**
@@ -147,7 +147,10 @@ async function findWorkingTree(directory: string, survey: Survey): Promise<strin
   return directory;
 }
 
-/** A failure only leaves a grant narrower, so it need not fail or delay the command. */
+/**
+ * Probes a file for a grant, with a short timeout, and ignores errors. A failure only leaves a
+ * grant narrower, so it need not fail or delay the command.
+ */
 const probeForGrant: Probe = (path, operation) =>
   probeFile(path, operation, SHORT_TIMEOUT_MS).catch(() => undefined);
 
@@ -195,7 +198,10 @@ async function findAllowRules(paths: readonly string[], home: string): Promise<s
   return formatRules(all.map((path) => ({ kind: 'allow', path: path === '/' ? '/*' : path })));
 }
 
-/** A control command is one line of limited length, whatever the name of a link's target is. */
+/**
+ * Formats rules as `KIND PATTERN` lines for the file server. A control command is one line of
+ * limited length, whatever the name of a link's target is.
+ */
 function formatRules(rules: readonly Rule[]): string[] {
   const lines = rules
     .filter((rule) => isRestriction(rule) || !rule.path.includes('\n'))

@@ -5,7 +5,7 @@ import { getLocalMounts, withMountLock } from '../os/mounts/local-mounts.ts';
 import { findMount } from '../os/mounts/mount-table.ts';
 import { hasCode } from '../os/system-error.ts';
 
-/** `probeFile`, with a timeout and a way to handle its errors. */
+/** A function that runs `probeFile` with a timeout, and handles its errors. */
 export type Probe = <T>(
   path: string,
   operation: (path: string) => Promise<T>,
@@ -67,7 +67,10 @@ export async function isDeniedByOtherUser(error: unknown): Promise<boolean> {
   return lstat(directory).then(({ uid }) => uid !== process.getuid!(), isDeniedByOtherUser);
 }
 
-/** Like realpath(3), but the target need not exist. Also returns the links on the way. */
+/**
+ * Resolves symbolic links as realpath(3) does, but the target need not exist. Also returns the
+ * links on the way.
+ */
 export async function resolveLinks(
   path: string,
   probe: Probe,

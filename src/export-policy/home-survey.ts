@@ -143,7 +143,10 @@ function addRules({ aliases, rules }: Findings, home: string, mounts: MountTable
   return { aliases, rules: applyMounts(all, mounts) };
 }
 
-/** Network filesystems are not watched, because adding a watch could block the event loop. */
+/**
+ * Calls `onChange` when a scanned name in a directory changes. Network filesystems are not watched,
+ * because adding a watch could block the event loop.
+ */
 function watchDirectory(
   { from, to }: Alias,
   home: string,

@@ -39,7 +39,7 @@ export function resolveAllowedPath(path: string): string {
   return path.startsWith('~') ? path : resolve(path);
 }
 
-/** Like `loadAccessCheck`, for rules that are already known. */
+/** Returns the check that `loadAccessCheck` would, for rules that are already known. */
 export function createAccessCheck(lines: CommandRules): AccessCheck {
   const rules = lines.map(parseRule);
   return (path, action) => isPermitted(rules, path, action);
@@ -50,7 +50,10 @@ function parseRule(line: string): Rule {
   return { kind, path: isRestriction({ kind, path }) ? normalize(path) : path };
 }
 
-/** Restrictions ignore case, because some filesystems do. In their patterns, `#` is a user ID. */
+/**
+ * Converts a path to the form in which restrictions match it. They ignore case, because some
+ * filesystems do. In their patterns, `#` is a user ID.
+ */
 function normalize(path: string): string {
   return path
     .toLowerCase()
@@ -74,7 +77,10 @@ function isPermitted(rules: readonly Rule[], path: string, action: Action): bool
   return depth('secret', 'read-only') === 0 && !isRedirection;
 }
 
-/** A grant must match the path itself. A restriction may also match the inode, or any one name. */
+/**
+ * Returns the rules that cover a file. A grant must match the path itself. A restriction may also
+ * match the inode, or any one name.
+ */
 function findMatchingRules(
   rules: readonly Rule[],
   path: string,
@@ -88,13 +94,19 @@ function findMatchingRules(
   });
 }
 
-/** The deeper rule wins. Nothing overrides one for a name in any directory, or for an inode. */
+/**
+ * Returns a rule's depth, because the deeper rule wins. Nothing overrides one for a name in any
+ * directory, or for an inode.
+ */
 function getDepth({ path }: Rule): number {
   if (!path.startsWith('/') || path.startsWith('/PROC/INODE')) return Infinity;
   return path.split('/').length;
 }
 
-/** Checks a file, and its ancestors that have at least `depth` components. */
+/**
+ * Returns whether a file is owner-only, or any of its ancestors that have at least `depth`
+ * components.
+ */
 function isOwnerOnly(names: readonly string[], depth: number): boolean {
   const stats = lstatSync(names.join('/'));
   const groupAndOtherAccess = stats.isDirectory() ? 0o011 : 0o044;

@@ -33,8 +33,9 @@ function copyRule({ kind, path }: Rule, { from, to }: Alias): Rule[] {
 }
 
 /**
- * A node can create links too, and could point a cache at another program's token. So a grant
- * follows a link only if no other dot-name leads to the target.
+ * Returns whether a grant may follow a link. A node can create links too, and could point a cache
+ * at another program's token. So a grant follows a link only if no other dot-name leads to the
+ * target.
  */
 function isSafeToGrant(
   path: string,

@@ -29,7 +29,7 @@ import {
 } from './file-probes.ts';
 import { isWithin } from '../core/text/path.ts';
 
-/** Says that the files which rules call `from` are really at `to`. */
+/** Another location for a path: the files that rules call `from` are really at `to`. */
 export interface Alias {
   readonly from: string;
   readonly to: string;
@@ -155,7 +155,10 @@ async function scanDirectory(scan: Scan, directory: Alias): Promise<void> {
   }
 }
 
-/** A directory that cannot be listed may still be searchable, for the names that rules spell out. */
+/**
+ * Returns a directory's entries by name. A directory that cannot be listed may still be searchable,
+ * for the names that rules spell out.
+ */
 async function listEntries(
   scan: Scan,
   directory: Alias,
@@ -216,7 +219,10 @@ async function scanEntry(
   if (text !== undefined) protectSourcedFiles(scan, from, text);
 }
 
-/** A file that the user may not read is not run by their shell either. */
+/**
+ * Reads a shell's start-up file. One that the user may not read counts as empty, because their
+ * shell does not run it either.
+ */
 function readStartupFile(path: string): Promise<string> {
   return readFile(path, 'utf8').catch((error: unknown) => {
     if (hasCode(error, 'EACCES')) return '';
@@ -229,8 +235,9 @@ const OFTEN_LINKED_DIRECTORY =
   /\/(?:\.ssh|\.aws|\.kube|\.gnupg|\.bashrc\.d|gh|fish|zsh|systemd|autostart)(?:\/[^/]+)?$/;
 
 /**
- * Tools such as stow link single files, so the scan enters the small directories in which that is
- * common. The links in `bin` are not followed, because they often lead to the output of a build.
+ * Returns whether the scan enters a directory for a rule. Tools such as stow link single files, so
+ * the scan enters the small directories in which that is common. The links in `bin` are not
+ * followed, because they often lead to the output of a build.
  */
 function shouldDescend({ kind, path }: Rule, directory: string): boolean {
   if (liesBelow(path, directory)) return true;

@@ -62,7 +62,10 @@ function isActive(path: string): boolean {
   return Date.now() < Math.min(mtimeMs, ctimeMs + DRAIN_MS_MAX);
 }
 
-/** Any user can create a name that is too long once Node.js has replaced its invalid UTF-8. */
+/**
+ * Returns a file's status, or undefined on any error. Any user can create a name that is too long
+ * once Node.js has replaced its invalid UTF-8.
+ */
 function readStats(path: string): Stats | undefined {
   return orUndefined(() => lstatSync(path));
 }

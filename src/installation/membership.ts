@@ -23,7 +23,10 @@ import { listNames, readJson, readText } from '../os/read-files.ts';
 
 /** Where one cluster keeps its files on this host. */
 export interface ClusterDirectories {
-  /** A `temporary` cluster, as in a Slurm job, keeps all its files in the runtime directory. */
+  /**
+   * The kind of cluster. A `temporary` cluster, as in a Slurm job, keeps all its files in the
+   * runtime directory.
+   */
   readonly scope: 'system' | 'home' | 'temporary';
   readonly config: string;
   readonly runtime: string;

@@ -40,7 +40,10 @@ export function isWorkspace(directory: string): boolean {
   return /^\/.*\/dsh-workspaces\/[^/]+\/[0-9a-f]{16}$/.test(directory);
 }
 
-/** The destination ends at the first colon before an absolute path, so it may be an ssh:// URL. */
+/**
+ * Captures the parts of `DESTINATION:DIRECTORY`. The destination ends at the first colon before an
+ * absolute path, so it may be an ssh:// URL.
+ */
 const STORAGE_NAME = /^([^-].*?):(?=\/[^/])(.*\/dsh-(?:storage|workspaces)\/[^/]+\/[0-9a-f]{16})$/;
 
 /** Parses `DESTINATION:DIRECTORY`. Returns undefined unless DIRECTORY has the form of a storage. */

@@ -38,7 +38,10 @@ export const privatePaths = {
   runtime: () => `${env['XDG_RUNTIME_DIR']}/dsh`,
   /** Detached jobs, the cache of file contents, and the programs that dsh has installed. */
   persistent: () => `/var/tmp/dsh-${uid}`,
-  /** Those programs, if neither /var/tmp nor /tmp can hold them. Hosts may share the home directory. */
+  /**
+   * The programs that dsh has installed, if neither /var/tmp nor /tmp can hold them. Hosts may
+   * share the home directory.
+   */
   home: () => `${homedir()}/${HOME_STATE_DIRECTORY}/programs/${hostname()}`,
   /** The job service's database, socket and logs. Verify `persistent` first. */
   jobs: () => {

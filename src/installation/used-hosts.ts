@@ -11,11 +11,19 @@ export type UsedHost = Infer<typeof usedHostSchema>;
 const usedHostSchema = v.object({
   destination: v.pipe(v.string(), v.regex(/^[^-]/)),
   remoteShell: v.array(v.string()),
-  /** Set for a node that an earlier `dshctl uninstall` could not reach, and whose cluster is gone. */
+  /**
+   * The name and cluster of a node that an earlier `dshctl uninstall` could not reach, and whose
+   * cluster is gone.
+   */
   node: v.exactOptional(v.object({ name: v.string(), clusterId: v.string() })),
-  /** Set in an additional record for each storage on the host (`node-storage.ts`). `path` is local. */
+  /**
+   * A storage on the host (`node-storage.ts`), each of which has an additional record. `path` is
+   * local.
+   */
   storage: v.exactOptional(v.object({ path: v.string(), directory: v.string() })),
-  /** Set in an additional record for each value of the host's XDG_DATA_HOME (`data-home.ts`). */
+  /**
+   * A value of the host's XDG_DATA_HOME (`data-home.ts`), each of which has an additional record.
+   */
   dataHome: v.exactOptional(v.object({ path: v.string(), usedMs: v.number() })),
 });
 
@@ -51,7 +59,10 @@ export function clearUsedHosts(): Promise<void> {
   return rm(getDirectory(), { recursive: true, force: true });
 }
 
-/** One destination can stand for several hosts, as with `-e 'ssh -p PORT'`. */
+/**
+ * Returns the path of a record. It depends on the remote shell too, because one destination can
+ * stand for several hosts, as with `-e 'ssh -p PORT'`.
+ */
 function getRecordPath({ destination, remoteShell, node, storage, dataHome }: UsedHost): string {
   const { createHash } = process.getBuiltinModule('node:crypto');
   const key = JSON.stringify([

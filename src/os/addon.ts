@@ -1,7 +1,10 @@
 /** Loads the addon in `native/addon`, which has the system calls that Node.js lacks. */
 import { findNativeProgram } from './native-programs.ts';
 
-/** Unless noted otherwise, a function does not block, and returns undefined on failure. */
+/**
+ * The addon's functions. Unless noted otherwise, a function does not block, and returns undefined
+ * on failure.
+ */
 export interface Addon {
   createSocketPair(): [number, number] | undefined;
   /** Creates the descriptors that native/fs/server/operations/file-blocks.c describes. */
@@ -12,16 +15,16 @@ export interface Addon {
     message: Buffer,
     flags?: number,
   ): [descriptor: number, length: number] | undefined;
-  /** Also requests SIGIO for each later connection. */
+  /** Accepts a connection, and requests SIGIO for each later one. */
   accept(listener: number): number | undefined;
   shutDown(socket: number): void;
   /** Returns the user at the other end of a Unix socket. */
   getPeerUid(socket: number): number | undefined;
   /** Returns the path that the other end of a Unix socket has passed to bind(2), if any. */
   getPeerPath(socket: number): string | undefined;
-  /** May block. Returns 0 or an errno value. */
+  /** Calls flock(2), which may block. Returns 0 or an errno value. */
   flock(descriptor: number, operation: number): number;
-  /** Blocks. Returns 0 or an errno value. */
+  /** Calls syncfs(2), which blocks. Returns 0 or an errno value. */
   syncfs(descriptor: number): number;
 }
 

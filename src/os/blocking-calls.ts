@@ -45,7 +45,10 @@ export function syncFilesystem(path: string): void {
   if (errno !== 0) throw new Error(`cannot sync ${path}: ${describeErrno(errno)}`);
 }
 
-/** libuv has no text for some errors of network filesystems, such as ENOLCK and EDQUOT. */
+/**
+ * Returns the text or else the name of an errno value. libuv has no text for some errors of network
+ * filesystems, such as ENOLCK and EDQUOT.
+ */
 function describeErrno(errno: number): string {
   const name = Object.entries(constants.errno).find(([, value]) => value === errno)?.[0];
   return getSystemErrorMap().get(-errno)?.[1] ?? name ?? `error ${errno}`;

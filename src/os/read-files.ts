@@ -71,7 +71,10 @@ export function hasAccess(path: string, mode: number): boolean {
   }
 }
 
-/** The size limit. It is more than ten times what a cluster of ten thousand nodes needs. */
+/**
+ * The size limit of a configuration file. It is more than ten times what a cluster of ten thousand
+ * nodes needs.
+ */
 const CONFIGURATION_BYTES_MAX = 16 * 1024 * 1024;
 
 /**

@@ -23,7 +23,10 @@ export function describeReason(error: unknown): string {
 }
 
 const MISSING_CODES = ['ENOENT', 'ENOTDIR', 'ESRCH'];
-/** The kernel reports no path for an open file that is nested too deeply. */
+/**
+ * The codes for a file that is missing or inaccessible. ENAMETOOLONG is among them because the
+ * kernel reports no path for an open file that is nested too deeply.
+ */
 const INACCESSIBLE_CODES = [...MISSING_CODES, 'EACCES', 'EPERM', 'ENAMETOOLONG'];
 
 /** Returns whether an error has one of these codes, such as `ENOENT`. */
@@ -31,13 +34,13 @@ export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
   return codes.includes((error as NodeJS.ErrnoException).code ?? '');
 }
 
-/** An error handler that ignores only that a file does not exist. */
+/** Rethrows an error unless it says that a file does not exist. */
 export function ignoreMissing(error: unknown): undefined {
   if (!hasCode(error, ...MISSING_CODES)) throw error;
 }
 
 /**
- * An error handler that ignores only that a file does not exist, or that access is denied. In
+ * Rethrows an error unless it says that a file does not exist, or that access is denied. In
  * /proc/PID, that means that the process has exited, or is another user's.
  */
 export function ignoreInaccessible(error: unknown): undefined {

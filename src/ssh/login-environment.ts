@@ -6,7 +6,10 @@ import { isSessionVariable } from '../core/session-variables.ts';
 
 /** What a login on a node has, apart from session variables and dsh's own. */
 export interface LoginEnvironment {
-  /** `NAME=value`, with one character for each byte. Absent if no login has reported any. */
+  /**
+   * The variables as `NAME=value`, with one character for each byte. Absent if no login has
+   * reported any.
+   */
   readonly variables: readonly string[] | undefined;
   /** A notice for the user, if the variables are not those of an interactive login. */
   readonly problem: string | undefined;
@@ -23,9 +26,10 @@ const TIMEOUT_SECONDS = 10;
 const END_MARKER = 'DSH_LOGIN_END=1';
 
 /**
- * Takes the time limit and the shell's options. The profile's own output is discarded, so the shell
- * reports through /proc, on a pipe that nothing which it starts can hold open. The three variables
- * tell a profile that it already runs in tmux or screen. csh accepts no other option with -l.
+ * The script that prints a login shell's environment. It takes the time limit and the shell's
+ * options. The profile's own output is discarded, so the shell reports through /proc, on a pipe
+ * that nothing which it starts can hold open. The three variables tell a profile that it already
+ * runs in tmux or screen. csh accepts no other option with -l.
  */
 const SCRIPT = `limit=$1; shift
 report="/usr/bin/env -0 ${END_MARKER} >>/proc/$$/fd/1"
@@ -37,7 +41,7 @@ case $SHELL in
 esac
 exit 0`;
 
-/** These describe dsh, or the shell that has reported them. */
+/** Matches the variables that describe dsh, or the shell that has reported them. */
 const PRIVATE_VARIABLE = /^(?:DSH_\w*|STY|TERM|PWD|OLDPWD|SHLVL|_)=/;
 
 /**

@@ -8,7 +8,10 @@ import { findClusterId } from '../installation/membership.ts';
 import { findNativeProgram } from '../os/native-programs.ts';
 import { readUser } from '../os/user.ts';
 
-/** Tells a remote dshctl the name of its own node, so that it never forwards a request again. */
+/**
+ * The environment variable that tells a remote dshctl the name of its own node, so that it never
+ * forwards a request again.
+ */
 export const TARGET_NODE_VARIABLE = 'DSH_TARGET_NODE';
 
 interface DshctlCall {

@@ -11,7 +11,10 @@ import { type LoginMethod, remoteArgv } from './remote-shell.ts';
 import { extendTimeoutMs } from './ssh-config.ts';
 import type { RemoteShell, SharedConnection } from './shell-options.ts';
 
-/** Each connection is a process. Further hosts get one login per step. */
+/**
+ * The most connections that are shared, because each is a process. Further hosts get one login per
+ * step.
+ */
 const SHARED_CONNECTIONS_MAX = 64;
 const READY_LINE = 'dsh-connected\n';
 const TAIL_CHARACTERS = 4096;

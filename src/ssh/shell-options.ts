@@ -22,16 +22,18 @@ export type SharedConnection = Pick<RemoteShell, 'argv'> | CommandResult;
 /** The output and exit status of a command. */
 export interface CommandResult {
   readonly stdout: string;
-  /** Holds the reason if the command was killed or could not be started. */
+  /**
+   * The standard error, which holds the reason if the command was killed or could not be started.
+   */
   readonly stderr: string;
-  /** `null` if the command was killed or could not be started. */
+  /** The exit status, or `null` if the command was killed or could not be started. */
   readonly status: number | null;
 }
 
 /** The values of `--rsh` and `--timeout`. */
 export interface ShellOptions {
   readonly rsh?: string;
-  /** In milliseconds. */
+  /** The time limit per host, in milliseconds. */
   readonly timeout: number;
 }
 

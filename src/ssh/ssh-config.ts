@@ -5,7 +5,10 @@
 import { readProgramOutput } from '../os/processes/child-process.ts';
 import { DEFAULT_CONNECT_TIMEOUT_MS, isSsh, type LoginMethod } from './remote-shell.ts';
 
-/** A proxy may have to authenticate, or to wake the host. */
+/**
+ * The time limit for connecting through a proxy, which may have to authenticate, or to wake the
+ * host.
+ */
 const PROXY_TIMEOUT_MS = 60_000;
 const CONNECT_TIMEOUT_MS_MAX = 3_600_000;
 const QUERY_TIMEOUT_MS = 5000;

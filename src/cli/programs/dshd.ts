@@ -161,8 +161,9 @@ If the default directory is not writable, dshd uses the directory of its socket.
 }
 
 /**
- * dshd.service runs `--probe-mount` outside the daemon's sandbox, and passes the output through
- * `--mount-probe-file`. Tests simulate a node's load with `--path.procfs`.
+ * Adds the options that the help omits. dshd.service runs `--probe-mount` outside the daemon's
+ * sandbox, and passes the output through `--mount-probe-file`. Tests simulate a node's load with
+ * `--path.procfs`.
  */
 function addHiddenOptions<Options extends OptionValues>(dshd: Command<[], Options>) {
   return dshd

@@ -9,7 +9,10 @@ import { findRepairableCluster, repairNodes } from './repairs.ts';
 
 /** The background maintenance of a process's daemon connections. */
 export interface ClusterMaintenance {
-  /** Call this before each request to a daemon. Only the first call for a link waits for tunnels. */
+  /**
+   * Records a request, and starts to maintain its link if that is new. Call this before each
+   * request to a daemon. Only the first call for a link waits for tunnels.
+   */
   prepare(link: DaemonLink, request: LoginSettings): Promise<void>;
   /** Returns true while the process should stay, because a repair may soon become due. */
   isWatching(): boolean;
@@ -22,7 +25,10 @@ interface LoginSettings {
 }
 
 interface MaintainedLink {
-  /** An earlier request's login session may have closed, taking its credentials with it. */
+  /**
+   * The login settings of the latest request. An earlier request's login session may have closed,
+   * taking its credentials with it.
+   */
   latestRequest: LoginSettings;
   latestRequestMs: number;
   readonly isRepairable: boolean;
@@ -30,7 +36,10 @@ interface MaintainedLink {
 }
 
 const POLL_INTERVAL_MS = 5000;
-/** Long enough for a node that has just failed to count as down, and for the shortest backoff. */
+/**
+ * How long the cluster is watched after a request: long enough for a node that has just failed to
+ * count as down, and for the shortest backoff.
+ */
 const WATCH_MS = 20_000;
 
 /** Creates the maintenance. Each request's environment overrides `baseEnvironment` for ssh. */
@@ -78,7 +87,10 @@ export function createClusterMaintenance(baseEnvironment: NodeJS.ProcessEnv): Cl
   };
 }
 
-/** An agent may be idle for hours, so nodes are repaired only while there is work to place. */
+/**
+ * Returns whether a link's nodes should be repaired now. An agent may be idle for hours, so nodes
+ * are repaired only while there is work to place.
+ */
 function isWatched(link: DaemonLink, { isRepairable, latestRequestMs }: MaintainedLink): boolean {
   return isRepairable && (link.isWaiting() || Date.now() - latestRequestMs < WATCH_MS);
 }

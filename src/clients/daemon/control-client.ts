@@ -147,7 +147,7 @@ function createDaemonLink(path: string, socket: Socket): DaemonLink {
   };
 }
 
-/** This many jobs with texts of the maximum length fit in one request. */
+/** The number of jobs in one request. This many fit even with texts of the maximum length. */
 const PUBLISHED_JOBS_PER_REQUEST = 12;
 
 /** Splits a publication into requests that stay below the size limit. */

@@ -4,7 +4,10 @@ import { orUndefined } from '../../core/result.ts';
 import type { DaemonLink, PlaceReply } from './control-client.ts';
 import { connectOrStartDaemon } from './repairs.ts';
 
-/** Reconnects as needed, so it may use several `DaemonLink`s (socket connections) over time. */
+/**
+ * A connection to the daemon that reconnects as needed, so it may use several `DaemonLink`s (socket
+ * connections) over time.
+ */
 export interface ReconnectingLink {
   /** Sends a request, connecting first if necessary. Never rejects. */
   request<Reply>(send: DaemonRequest<Reply>): Promise<DaemonResponse<Reply>>;
@@ -40,12 +43,16 @@ interface LinkState {
   isClosed: boolean;
 }
 
-/** Retry for a minute, which is enough for the daemon to be upgraded or restarted. */
+/**
+ * The pause between attempts to reconnect. Together they last a minute, which is enough for the
+ * daemon to be upgraded or restarted.
+ */
 const RECONNECT_INTERVAL_MS = 500;
 const RECONNECT_ATTEMPTS = 120;
 /**
- * A broken connection may only mean that the daemon was restarted. A dying daemon's socket may still
- * accept the second connection, so only the third attempt is conclusive.
+ * How many times a request is tried. A broken connection may only mean that the daemon was
+ * restarted. A dying daemon's socket may still accept the second connection, so only the third
+ * attempt is conclusive.
  */
 const REQUEST_ATTEMPTS = 3;
 

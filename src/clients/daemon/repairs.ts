@@ -32,11 +32,14 @@ export interface RepairContext {
   /** The remote shell program and its options. */
   readonly shell: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
-  /** In milliseconds since 1970. */
+  /** When the command started, in milliseconds since 1970. */
   readonly startedMs: number;
 }
 
-/** Like `connectDaemon`, but first starts the local daemon if it is not running. */
+/**
+ * Connects to the daemon as `connectDaemon` does, but first starts the local one if it is not
+ * running.
+ */
 export async function connectOrStartDaemon(
   environment: NodeJS.ProcessEnv,
   paths: readonly string[] = daemonSocketPaths(environment),
@@ -106,7 +109,10 @@ function formatCredentials({ shell, environment }: RepairContext): string {
   return [environment['SSH_AUTH_SOCK'], environment['KRB5CCNAME'], ...shell].join();
 }
 
-/** Rejects without a login if the attempts cannot be recorded, because there would be no backoff. */
+/**
+ * Runs `dshctl __repair` for the nodes. Rejects without a login if the attempts cannot be recorded,
+ * because there would be no backoff.
+ */
 async function runRepair(
   nodes: readonly Pick<NodeStatus, 'name' | 'destination'>[],
   context: RepairContext,

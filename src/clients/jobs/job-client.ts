@@ -35,7 +35,10 @@ interface CallOptions {
 const CONNECT_ATTEMPTS_MAX = 500;
 const CONNECT_PAUSE_MS = 20;
 const REQUESTS_MAX = 20;
-/** A service may exit in order to be replaced by a submitter, who must get to start the new one. */
+/**
+ * The delay before a client that submits nothing reconnects. A service may exit in order to be
+ * replaced by a submitter, who must get to start the new one.
+ */
 const RECONNECT_DELAY_MS = 300;
 
 /**
@@ -92,7 +95,10 @@ async function deliver(line: string, { socketPath, signal }: CallOptions): Promi
   throw new Error(`the job service does not respond at ${path}`);
 }
 
-/** Like `deliver`, but resolves to the error if it cannot connect. */
+/**
+ * Sends a request line over one connection, and resolves as `deliver` does, or to the error if it
+ * cannot connect.
+ */
 function exchange(
   path: string,
   line: string,

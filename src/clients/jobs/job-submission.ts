@@ -90,7 +90,10 @@ async function listExclusions(request: Request, { environment }: Launch): Promis
   return daemon ? listImpliedExclusions(daemon, request).finally(daemon.close) : [];
 }
 
-/** Returns false without a daemon, and if `-H` names only hosts outside the cluster. */
+/**
+ * Returns whether a job can wait in a daemon's queue: false without a daemon, and if `-H` names
+ * only hosts outside the cluster.
+ */
 async function hasQueue(only: readonly string[], launch: Launch): Promise<boolean> {
   const nodes = (await listNodeNames(launch)) ?? [];
   return nodes.some((name) => only.length === 0 || only.includes(name));

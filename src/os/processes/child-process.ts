@@ -82,7 +82,7 @@ export async function readProgramOutput(
   return result?.status === 0 ? result.stdout : undefined;
 }
 
-/** Like `runProcess`, but blocks. */
+/** Runs a program to completion as `runProcess` does, but blocks. */
 export function runProcessSync(
   [program = '', ...args]: Argv,
   options: SpawnSyncOptions = {},

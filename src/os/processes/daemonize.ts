@@ -13,7 +13,10 @@ import { writeAll } from '../streams/print.ts';
 
 /** The environment variable that tells the child on which file descriptor to report readiness. */
 const REPORT_FD_VARIABLE = 'DSHD_REPORT_FD';
-/** Tells the child with which option its user chooses ports, if that is not one of dshd's. */
+/**
+ * The environment variable that tells the child with which option its user chooses ports, if that
+ * is not one of dshd's.
+ */
 export const PORT_OPTION_VARIABLE = 'DSHD_PORT_OPTION';
 const REPORT_FD = 3;
 const READY = 'ready';

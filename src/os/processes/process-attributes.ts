@@ -54,7 +54,7 @@ export function toEnvironmentEntries(environment: NodeJS.ProcessEnv): string[] {
   return Object.entries(environment).map(([name, value]) => toByteString(`${name}=${value}`));
 }
 
-/** The inverse of `toEnvironmentEntries`. */
+/** Converts the entries of `toEnvironmentEntries` back to an environment. */
 export function fromEnvironmentEntries(entries: readonly string[]): NodeJS.ProcessEnv {
   return Object.fromEntries(entries.map((entry) => fromBytes(entry).split(/=(.*)/s, 2)));
 }
@@ -64,7 +64,7 @@ export function toByteString(text: string): string {
   return Buffer.from(text).toString('latin1');
 }
 
-/** The inverse of `toByteString`. Invalid UTF-8 becomes U+FFFD. */
+/** Decodes a string of `toByteString` back to text. Invalid UTF-8 becomes U+FFFD. */
 export function fromBytes(bytes: string): string {
   return Buffer.from(bytes, 'latin1').toString();
 }

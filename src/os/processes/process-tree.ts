@@ -15,7 +15,7 @@ import { DEFAULT_GRACE_MS } from '../../core/wire/frame.ts';
 import { listNumericNames, readText } from '../read-files.ts';
 import { ignoreInaccessible } from '../system-error.ts';
 
-/** Identifies a process even if its process ID is later reused. */
+/** The identity of a process, which stays unique even if its process ID is later reused. */
 export interface ProcessIdentity {
   readonly pid: number;
   /** The start time in clock ticks since boot: field 22 of /proc/PID/stat. */
@@ -119,7 +119,10 @@ export function identifyProcess(pid: number): ProcessIdentity | undefined {
   return { pid, startTicks: found.startTicks };
 }
 
-/** A process that has exited is a zombie (Z), and then dead (X) while it is being reaped. */
+/**
+ * The states of a process that has exited: a zombie (Z), and then dead (X) while it is being
+ * reaped.
+ */
 const EXITED_STATES = ['Z', 'X'];
 
 /** Returns whether a process is still running. */

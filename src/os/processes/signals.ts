@@ -1,7 +1,10 @@
 /** Converts between signal names and numbers. */
 import { constants } from 'node:os';
 
-/** Set by a process that keeps running after SIGTERM, which may mean that its host is stopping. */
+/**
+ * Whether this process has kept running after SIGTERM, which may mean that its host is stopping.
+ * The process sets it itself.
+ */
 export const shutdown = { isRequested: false };
 
 /** Parses `USR1`, `SIGUSR1` or `10`, in any case. Returns undefined for an unknown signal. */

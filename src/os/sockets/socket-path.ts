@@ -1,7 +1,10 @@
 /** Checks the length of a Unix socket's path. */
 import type { Result } from '../../core/result.ts';
 
-/** On Linux, `sun_path` holds 108 bytes, including the terminating NUL. */
+/**
+ * The maximum length of a socket's path. On Linux, `sun_path` holds 108 bytes, including the
+ * terminating NUL.
+ */
 const SOCKET_PATH_BYTES_MAX = 107;
 
 /**

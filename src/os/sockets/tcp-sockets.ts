@@ -4,13 +4,16 @@ import { ignoreMissing } from '../system-error.ts';
 
 /** A TCP socket in this network namespace. */
 export interface TcpSocket {
-  /** `ADDRESS:PORT`, as `formatEndpoint` returns it. */
+  /** The local endpoint as `ADDRESS:PORT`, as `formatEndpoint` returns it. */
   readonly local: string;
   readonly remote: string;
   readonly isListening: boolean;
   /** The user who has created the socket. */
   readonly uid: number;
-  /** `0` once no process has the socket open. Its `uid` then means nothing. */
+  /**
+   * The socket's inode number, or `0` once no process has the socket open. Its `uid` then means
+   * nothing.
+   */
   readonly inode: string;
 }
 
@@ -56,7 +59,10 @@ export function formatEndpoint(address: string, port: number): string {
   return `${digits}:${formatHex(port, 4)}`;
 }
 
-/** The kernel prints the four bytes as one number, in the host's byte order. */
+/**
+ * Formats an IPv4 address as the kernel prints it: the four bytes as one number, in the host's byte
+ * order.
+ */
 function formatAddress(address: string): string {
   const bytes = Uint8Array.from(address.split('.'), Number);
   return formatHex(new Uint32Array(bytes.buffer)[0]!, 8);

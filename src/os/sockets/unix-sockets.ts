@@ -9,7 +9,10 @@ import { startProcess } from '../processes/child-process.ts';
 import { getDescriptor } from '../streams/descriptor.ts';
 
 const PROBE_TIMEOUT_MS = 10_000;
-/** Probes run one at a time, so that a flood of connections cannot cause a flood of processes. */
+/**
+ * The latest probe, for which the next one waits. Probes run one at a time, so that a flood of
+ * connections cannot cause a flood of processes.
+ */
 let lastProbe = Promise.resolve(false);
 
 /** Returns the user ID at the other end of a connection, or undefined on failure. */

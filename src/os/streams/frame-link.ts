@@ -23,9 +23,12 @@ export interface FrameLink {
 }
 
 interface FrameLinkHandlers {
-  /** Called for each received frame. */
+  /** Handles each received frame. */
   onFrame(job: number, frame: Frame): void;
-  /** Called once, when the connection closes or the peer violates the protocol. */
+  /**
+   * Handles the end of the link. It is called once, when the connection closes or the peer violates
+   * the protocol.
+   */
   onClose(protocolError?: string): void;
 }
 
@@ -126,11 +129,11 @@ function createWriteQueue(output: Writable): WriteQueue {
   return { add, flush, clear };
 }
 
-/** Node.js reads at most this much at once, and each read costs more than copying its bytes. */
+/** The most that Node.js reads at once. Each read costs more than copying its bytes. */
 const NODE_READ_BYTES = 65_536;
 const backlog = Buffer.allocUnsafeSlow(STREAM_WINDOW_BYTES);
 
-/** After a full chunk, reads what else a socket holds. The next call overwrites the result. */
+/** Reads what else a socket holds after a full chunk. The next call overwrites the result. */
 function readBacklog(input: Readable, chunk: Buffer): Buffer | undefined {
   // Any bytes that the stream has buffered come first.
   if (chunk.length < NODE_READ_BYTES || input.readableLength > 0) return undefined;

@@ -1,7 +1,9 @@
 /** Splits a byte stream into lines of UTF-8 text, regardless of chunk boundaries. */
 
 interface LineSplitter {
-  /** Set once a line has exceeded the length limit. After that, `push` returns no more lines. */
+  /**
+   * The error, once a line has exceeded the length limit. After that, `push` returns no more lines.
+   */
   readonly error: string | undefined;
   /** Consumes the next chunk and returns the lines that it completes, without their newlines. */
   push(chunk: Uint8Array): string[];
