@@ -31,8 +31,7 @@ static void free_buffer(struct manifests *manifests, struct block *block)
 	struct block_buffer *buffer = block->buffer;
 	if (buffer == NULL)
 		return;
-	*(buffer->older == NULL ? &manifests->oldest_buffer : &buffer->older->newer) = buffer->newer;
-	*(buffer->newer == NULL ? &manifests->newest_buffer : &buffer->newer->older) = buffer->older;
+	LIST_UNLINK(&manifests->buffers, buffer, link);
 	manifests->buffer_bytes -= sizeof *buffer + buffer->length;
 	block->buffer = NULL;
 	free(buffer);
@@ -42,11 +41,10 @@ static void free_buffer(struct manifests *manifests, struct block *block)
 static uint8_t *add_buffer(struct manifests *manifests, struct block *block, size_t length)
 {
 	while (manifests->buffer_bytes > BUFFER_BYTES_MAX)
-		free_buffer(manifests, manifests->oldest_buffer->block);
+		free_buffer(manifests, manifests->buffers.first->block);
 	struct block_buffer *buffer = block->buffer = reallocate(NULL, 1, sizeof *buffer + length);
-	*buffer = (struct block_buffer){.older = manifests->newest_buffer, .block = block, .length = length};
-	*(buffer->older == NULL ? &manifests->oldest_buffer : &buffer->older->newer) = buffer;
-	manifests->newest_buffer = buffer;
+	*buffer = (struct block_buffer){.block = block, .length = length};
+	LIST_APPEND(&manifests->buffers, buffer, link);
 	manifests->buffer_bytes += sizeof *buffer + length;
 	manifests->buffer_expiry_ms = now_ms() + BUFFER_IDLE_MS;
 	return buffer->bytes;
@@ -55,8 +53,7 @@ static uint8_t *add_buffer(struct manifests *manifests, struct block *block, siz
 static void free_block(struct manifests *manifests, struct block *block)
 {
 	free_buffer(manifests, block);
-	*(block->older == NULL ? &manifests->oldest_block : &block->older->newer) = block->newer;
-	*(block->newer == NULL ? &manifests->newest_block : &block->newer->older) = block->older;
+	LIST_UNLINK(&manifests->blocks, block, link);
 	manifests->block_count -= 1;
 	free(block);
 }
@@ -81,7 +78,7 @@ static void remove_block(struct manifests *manifests, struct manifest *manifest,
 
 static void evict_oldest_block(struct manifests *manifests)
 {
-	const struct block *block = manifests->oldest_block;
+	const struct block *block = manifests->blocks.first;
 	/* The misses of the first epoch do not predict the second. */
 	block->manifest->outcome = OUTCOME_NONE;
 	remove_block(manifests, block->manifest, block->index);
@@ -95,10 +92,9 @@ static void set_block(struct manifests *manifests, struct manifest *manifest, ui
 	if (manifests->block_count == manifests->blocks_max)
 		evict_oldest_block(manifests);
 	struct block *block = allocate(1, sizeof *block);
-	*block = (struct block){.older = manifests->newest_block, .manifest = manifest, .index = index};
+	*block = (struct block){.manifest = manifest, .index = index};
 	memcpy(block->hash, hash, HASH_BYTES);
-	*(block->older == NULL ? &manifests->oldest_block : &block->older->newer) = block;
-	manifests->newest_block = block;
+	LIST_APPEND(&manifests->blocks, block, link);
 	manifests->block_count += 1;
 	map_put(&manifest->blocks, index, block);
 }
@@ -176,11 +172,11 @@ void record_served_bytes(struct manifests *manifests, struct block *block, size_
 
 int expire_buffers(struct manifests *manifests)
 {
-	int timeout_ms = manifests->oldest_buffer == NULL ? -1 : ms_until(manifests->buffer_expiry_ms);
+	int timeout_ms = manifests->buffers.first == NULL ? -1 : ms_until(manifests->buffer_expiry_ms);
 	if (timeout_ms != 0)
 		return timeout_ms;
-	while (manifests->oldest_buffer != NULL)
-		free_buffer(manifests, manifests->oldest_buffer->block);
+	while (manifests->buffers.first != NULL)
+		free_buffer(manifests, manifests->buffers.first->block);
 #ifdef __GLIBC__
 	malloc_trim(0);
 #endif

@@ -10,6 +10,7 @@
 
 #include "disk-cache.h"
 #include "inode-cache.h"
+#include "list.h"
 #include "node/requests/server-link.h"
 
 enum {
@@ -24,8 +25,7 @@ enum {
 /* A block's content in memory. */
 struct block_buffer {
 	/* The neighbors in the list of all buffers. */
-	struct block_buffer *older;
-	struct block_buffer *newer;
+	LIST_LINK(struct block_buffer) link;
 	struct block *block;
 	size_t length;
 	/* How much the kernel has read. Once it has the whole block, the buffer is freed. */
@@ -36,8 +36,7 @@ struct block_buffer {
 /* An entry of a manifest. */
 struct block {
 	/* The neighbors in the list of all blocks. */
-	struct block *older;
-	struct block *newer;
+	LIST_LINK(struct block) link;
 	struct manifest *manifest;
 	uint64_t index;
 	/* Whether the node had the content when it last looked for it. BLOCK_HASHED means that it has not looked. */
@@ -116,13 +115,12 @@ struct manifests {
 	/* The manifest for the ID of each fetch, and the number of fetches so far. */
 	struct map by_fetch;
 	uint64_t fetch_count;
-	/* The entries of all manifests. Beyond `blocks_max`, the oldest are evicted. */
-	struct block *oldest_block;
-	struct block *newest_block;
+	/* The entries of all manifests, oldest first. Beyond `blocks_max`, the oldest are evicted. */
+	LIST_OF(struct block) blocks;
 	size_t block_count;
 	size_t blocks_max;
-	struct block_buffer *oldest_buffer;
-	struct block_buffer *newest_buffer;
+	/* The buffers of all blocks, oldest first. */
+	LIST_OF(struct block_buffer) buffers;
 	size_t buffer_bytes;
 	/* The time at which all buffers are freed, unless another one is added. */
 	int64_t buffer_expiry_ms;

@@ -63,17 +63,11 @@ void written_files_record_attributes(struct written_files *files, const struct p
 
 void move_to_list(struct written_file *file, struct file_list *list)
 {
-	if (file->list != NULL) {
-		*(file->previous != NULL ? &file->previous->next : &file->list->first) = file->next;
-		*(file->next != NULL ? &file->next->previous : &file->list->last) = file->previous;
-	}
+	if (file->list != NULL)
+		LIST_UNLINK(file->list, file, link);
 	file->list = list;
-	if (list == NULL)
-		return;
-	file->previous = list->last;
-	file->next = NULL;
-	*(list->last != NULL ? &list->last->next : &list->first) = file;
-	list->last = file;
+	if (list != NULL)
+		LIST_APPEND(list, file, link);
 }
 
 static void apply_write(struct written_files *files, struct written_file *file,

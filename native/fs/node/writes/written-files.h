@@ -9,6 +9,7 @@
 
 #include <sys/uio.h>
 
+#include "list.h"
 #include "node/cache/disk-cache.h"
 #include "node/cache/inode-cache.h"
 #include "node/requests/pending-requests.h"
@@ -16,8 +17,7 @@
 
 /* A list of files, oldest first. */
 struct file_list {
-	struct written_file *first;
-	struct written_file *last;
+	LIST_OF(struct written_file);
 };
 
 /* The copy of one file. */
@@ -37,8 +37,7 @@ struct written_file {
 	int64_t closed_ms;
 	/* The list that contains the file, or NULL while the file is being written, and its neighbors there. */
 	struct file_list *list;
-	struct written_file *previous;
-	struct written_file *next;
+	LIST_LINK(struct written_file) link;
 };
 
 /* All copies. */

@@ -69,7 +69,7 @@ static void probe(const struct filesystem *fs, struct inode *inode, const struct
  */
 static bool is_removable(const struct id_map *ids, const struct inode *inode, const struct statx *status)
 {
-	for (const struct dentry *entry = inode->dentries; entry != NULL; entry = entry->alias_next) {
+	for (const struct dentry *entry = inode->dentries.first; entry != NULL; entry = entry->aliases.next) {
 		const struct statx *directory = &entry->directory->status;
 		bool is_protected = (directory->stx_mode & S_ISVTX) != 0 &&
 		                    !(S_ISLNK(status->stx_mode) && status->stx_uid == directory->stx_uid);
@@ -82,8 +82,8 @@ static bool is_removable(const struct id_map *ids, const struct inode *inode, co
 /* Matches what ssh_config includes on common systems: ssh_config.d/NAME, and openssh.txt of the crypto policies. */
 static bool may_configure_ssh(const struct inode *inode)
 {
-	const struct dentry *entry = inode->dentries,
-			    *parent = entry == NULL ? NULL : entry->directory->dentries;
+	const struct dentry *entry = inode->dentries.first,
+			    *parent = entry == NULL ? NULL : entry->directory->dentries.first;
 	return parent != NULL &&
 	       (strstr(entry->name, "openssh.") != NULL || strncmp(parent->name, "ssh", 3) == 0);
 }

@@ -42,7 +42,7 @@ bool is_temporary(const struct inode *inode)
 		return inode_path(inode, path) && find_temporary_part(path) != NULL;
 	if (inode->mount != NULL)
 		return (inode->remote.hints & HINT_TEMPORARY) != 0;
-	for (const struct dentry *each = inode->dentries; each != NULL; each = each->alias_next)
+	for (const struct dentry *each = inode->dentries.first; each != NULL; each = each->aliases.next)
 		if (each->directory->remote.hints & HINT_TEMPORARY)
 			return true;
 	for (size_t i = 0; i < directory_count; i += 1)

@@ -35,7 +35,7 @@ static void expire_permissions(struct filesystem *fs, struct inode *inode)
 	if (!is_single_id(ids) || (changed_bits & (S_ISVTX | S_IWGRP | S_IWOTH)) == 0)
 		return;
 	/* The owner that is shown for another user's file depends on its directory (access/ownership.c). */
-	for (const struct dentry *entry = inode->children; entry != NULL; entry = entry->next)
+	for (const struct dentry *entry = inode->children.first; entry != NULL; entry = entry->siblings.next)
 		if (entry->inode != NULL && entry->inode->status.stx_uid != ids->own_ids[USER_ID])
 			invalidate_inode(fs, entry->inode);
 }
@@ -103,11 +103,11 @@ void drop_refused_data(struct filesystem *fs, struct inode *inode)
 static void report_tree_replaced(struct filesystem *fs, const struct inode *inode, unsigned depth)
 {
 	send_message(fs->server->output, MESSAGE_REPLACED, &inode->nodeid, sizeof inode->nodeid, NULL, 0);
-	for (const struct dentry *entry = inode->children; entry != NULL && depth < PATH_MAX / 2;
-	     entry = entry->next)
+	for (const struct dentry *entry = inode->children.first; entry != NULL && depth < PATH_MAX / 2;
+	     entry = entry->siblings.next)
 		/* Following only each inode's first name visits it once. */
 		if (entry->inode != NULL &&
-		    (entry->inode->dentries == entry || entry->inode->children == NULL))
+		    (entry->inode->dentries.first == entry || entry->inode->children.first == NULL))
 			report_tree_replaced(fs, entry->inode, depth + 1);
 }
 

@@ -27,7 +27,7 @@ static bool take_over_watch(struct filesystem *fs, int watch)
 {
 	struct inode *other = map_get(&fs->watches->inodes, (uint64_t)watch);
 	if (other == NULL || !other->remote.is_in_directory_cache || other->mount != NULL ||
-	    other->children != NULL || other->remote.listed_views != 0 ||
+	    other->children.first != NULL || other->remote.listed_views != 0 ||
 	    !(other->watch.is_passive || S_ISDIR(other->status.stx_mode)))
 		return false;
 	evict_file_watch(fs, other);
@@ -74,7 +74,8 @@ static void free_watches(struct server *server, struct watch_pressure pressure)
  */
 static bool is_on_watched_filesystem(const struct inode *inode)
 {
-	const struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
+	const struct inode *directory =
+		inode->dentries.first == NULL ? NULL : inode->dentries.first->directory;
 	if (directory == NULL || directory->watch.id < 0)
 		return false;
 	const struct statx *one = &directory->status, *other = &inode->status;
@@ -185,13 +186,14 @@ bool is_change_detectable(const struct inode *inode, const struct statx *status)
 {
 	if (needs_revalidation(inode))
 		return false;
-	return inode->watch.id >= 0 || (inode->dentries != NULL && !needs_own_watch(inode, status) &&
-	                                inode->dentries->directory->watch.id >= 0);
+	return inode->watch.id >= 0 || (inode->dentries.first != NULL && !needs_own_watch(inode, status) &&
+	                                inode->dentries.first->directory->watch.id >= 0);
 }
 
 static bool is_in_etc(const struct inode *inode)
 {
-	const struct dentry *parent = inode->dentries == NULL ? NULL : inode->dentries->directory->dentries;
+	const struct dentry *parent =
+		inode->dentries.first == NULL ? NULL : inode->dentries.first->directory->dentries.first;
 	return parent != NULL && parent->directory->nodeid == ROOT_NODEID && strcmp(parent->name, "etc") == 0;
 }
 

@@ -25,8 +25,8 @@ enum {
 static void evict_negative_dentries(struct filesystem *fs)
 {
 	MAP_FOR_EACH (struct inode, directory, &fs->inodes->by_nodeid)
-		for (struct dentry *entry = directory->children, *next; entry != NULL; entry = next) {
-			next = entry->next;
+		for (struct dentry *entry = directory->children.first, *next; entry != NULL; entry = next) {
+			next = entry->siblings.next;
 			if (entry->inode != NULL || entry->mount != NULL)
 				continue;
 			invalidate_dentry(fs, directory, entry->name);

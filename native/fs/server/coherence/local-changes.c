@@ -89,7 +89,7 @@ static void revalidate_hard_link(struct filesystem *fs, struct inode *inode)
 static void close_if_unreachable(struct filesystem *fs, struct inode *inode)
 {
 	/* A stand-in must not close the descriptors that the blocked worker is using. */
-	if (fs->server->is_suspended && fs->blocking_call->start_ms == 0 && inode->dentries == NULL &&
+	if (fs->server->is_suspended && fs->blocking_call->start_ms == 0 && inode->dentries.first == NULL &&
 	    inode->handles == NULL && S_ISREG(inode->status.stx_mode)) {
 		unwatch_inode(fs, inode);
 		inode_close_descriptor(fs->inodes, &inode->descriptor);
@@ -135,14 +135,14 @@ void send_removal_event(struct filesystem *fs, struct inode *inode, const struct
 void drop_stale_dentry(struct filesystem *fs, struct dentry *entry)
 {
 	struct inode *inode = entry->inode;
-	if (inode != NULL && inode->dentries == entry && entry->alias_next == NULL)
+	if (inode != NULL && inode->dentries.first == entry && entry->aliases.next == NULL)
 		report_replaced(fs, inode);
 	invalidate_dentry(fs, entry->directory, entry->name);
 	const struct inode *directory = entry->directory;
 	dentry_remove(fs->inodes, entry);
 	if (inode == NULL)
 		return;
-	if (inode->dentries == NULL && has_watchers(fs, inode))
+	if (inode->dentries.first == NULL && has_watchers(fs, inode))
 		send_removal_event(fs, inode, directory);
 	close_if_unreachable(fs, inode);
 	if (is_still_linked(inode))
@@ -187,9 +187,9 @@ static void revalidate_all(struct filesystem *fs)
 		/* The event of an open may have been lost too. The next READ tests for a writer. */
 		inode->watch.may_have_writer |= can_detect_writers(fs, inode);
 		/* Each iteration may open another file, which can evict the directory's descriptor. */
-		for (struct dentry *entry = inode->children, *next;
+		for (struct dentry *entry = inode->children.first, *next;
 		     entry != NULL && open_inode(fs, inode) == 0; entry = next) {
-			next = entry->next;
+			next = entry->siblings.next;
 			revalidate_dentry(fs, inode, entry->name, IN_CLOSE_WRITE);
 		}
 		revalidate_inode(fs, inode, 0);

@@ -82,8 +82,8 @@ static bool can_keep_content(const struct inode *inode)
 	/* The node cannot tell whether a file is open on a system mount. */
 	if (!inode->remote.has_content || inode->handles != NULL || inode->remote.is_on_system_mount)
 		return false;
-	bool is_covered_by_directory = inode->status.stx_nlink == 1 && inode->dentries != NULL &&
-	                               inode->dentries->directory->watch.id >= 0;
+	bool is_covered_by_directory = inode->status.stx_nlink == 1 && inode->dentries.first != NULL &&
+	                               inode->dentries.first->directory->watch.id >= 0;
 	return is_covered_by_directory && !inode->remote.is_racy && !has_young_ctime(inode);
 }
 

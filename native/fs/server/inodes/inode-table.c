@@ -56,10 +56,10 @@ void inode_unhash(struct inode_table *table, struct inode *inode)
 void inode_free(struct inode_table *table, struct inode *inode)
 {
 	inode_unhash(table, inode);
-	while (inode->dentries != NULL)
-		dentry_remove(table, inode->dentries);
-	while (inode->children != NULL)
-		dentry_remove(table, inode->children);
+	while (inode->dentries.first != NULL)
+		dentry_remove(table, inode->dentries.first);
+	while (inode->children.first != NULL)
+		dentry_remove(table, inode->children.first);
 	lru_move(inode, NULL);
 	inode_close_descriptor(table, &inode->descriptor);
 	table->listed_name_count -= inode->listing.count;
@@ -90,21 +90,13 @@ void lru_move(struct inode *inode, struct lru_list *list)
 {
 	struct lru_list *old = inode->lru.list;
 	if (old != NULL) {
-		*(inode->lru.less_recent == NULL ? &old->least_recent
-		                                 : &inode->lru.less_recent->lru.more_recent) =
-			inode->lru.more_recent;
-		*(inode->lru.more_recent == NULL ? &old->most_recent
-		                                 : &inode->lru.more_recent->lru.less_recent) =
-			inode->lru.less_recent;
+		LIST_UNLINK(old, inode, lru.link);
 		old->count -= 1;
 	}
 	inode->lru.list = list;
 	if (list == NULL)
 		return;
-	inode->lru.less_recent = list->most_recent;
-	inode->lru.more_recent = NULL;
-	*(list->most_recent == NULL ? &list->least_recent : &list->most_recent->lru.more_recent) = inode;
-	list->most_recent = inode;
+	LIST_APPEND(list, inode, lru.link);
 	list->count += 1;
 }
 
@@ -141,18 +133,9 @@ void dentry_set(struct inode_table *table, struct inode *directory, const char *
 	entry->hash_next = map_get(&table->dentries, hash);
 	map_put(&table->dentries, hash, entry);
 	table->dentry_count += 1;
-	entry->next = directory->children;
-	entry->pprev = &directory->children;
-	if (entry->next != NULL)
-		entry->next->pprev = &entry->next;
-	directory->children = entry;
-	if (inode == NULL)
-		return;
-	entry->alias_next = inode->dentries;
-	entry->alias_pprev = &inode->dentries;
-	if (entry->alias_next != NULL)
-		entry->alias_next->alias_pprev = &entry->alias_next;
-	inode->dentries = entry;
+	LIST_PREPEND(&directory->children, entry, siblings);
+	if (inode != NULL)
+		LIST_PREPEND(&inode->dentries, entry, aliases);
 }
 
 void dentry_remove(struct inode_table *table, struct dentry *entry)
@@ -163,13 +146,9 @@ void dentry_remove(struct inode_table *table, struct dentry *entry)
 		link = &(*link)->hash_next;
 	*link = entry->hash_next;
 	map_put(&table->dentries, hash, first);
-	*entry->pprev = entry->next;
-	if (entry->next != NULL)
-		entry->next->pprev = entry->pprev;
+	LIST_UNLINK(&entry->directory->children, entry, siblings);
 	if (entry->inode != NULL)
-		*entry->alias_pprev = entry->alias_next;
-	if (entry->alias_next != NULL)
-		entry->alias_next->alias_pprev = entry->alias_pprev;
+		LIST_UNLINK(&entry->inode->dentries, entry, aliases);
 	table->dentry_count -= 1;
 	free(entry);
 }
@@ -177,7 +156,7 @@ void dentry_remove(struct inode_table *table, struct dentry *entry)
 bool is_still_linked(const struct inode *inode)
 {
 	struct statx current;
-	return inode->dentries != NULL ||
+	return inode->dentries.first != NULL ||
 	       (inode->descriptor >= 0 && stat_file(inode->descriptor, "", &current) == 0 &&
 	        current.stx_nlink > 0);
 }
@@ -186,5 +165,5 @@ bool may_be_program(const struct inode *inode)
 {
 	return S_ISREG(inode->status.stx_mode) &&
 	       (inode->program.was_program || inode->status.stx_mode & 0111 ||
-	        (inode->dentries != NULL && strstr(inode->dentries->name, ".so") != NULL));
+	        (inode->dentries.first != NULL && strstr(inode->dentries.first->name, ".so") != NULL));
 }

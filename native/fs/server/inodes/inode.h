@@ -9,16 +9,17 @@
 
 #include "directory-snapshot.h"
 #include "inode-state.h"
+#include "list.h"
 
 /* A file or directory that the remote kernel holds a reference to. */
 struct inode {
 	/* The FUSE node ID and lookup count, as in <linux/fuse.h>. */
 	uint64_t nodeid;
 	uint64_t nlookup;
-	/* The inode's names. The inode is reopened through the first name. */
-	struct dentry *dentries;
-	/* For a directory, the dentries in it. */
-	struct dentry *children;
+	/* The inode's names, newest first. The inode is reopened through the first name. */
+	LIST_OF(struct dentry) dentries;
+	/* For a directory, the dentries in it, newest first. */
+	LIST_OF(struct dentry) children;
 	/* For a directory, its entries as they were last read. */
 	struct snapshot listing;
 	/* The "cached status": the one that was last sent to the kernel. */
@@ -33,8 +34,7 @@ struct inode {
 	/* The LRU list that contains the inode, or NULL, and its neighbors in that list. */
 	struct {
 		struct lru_list *list;
-		struct inode *less_recent;
-		struct inode *more_recent;
+		LIST_LINK(struct inode) link;
 	} lru;
 	/* An O_PATH descriptor, or -1. After retain_read_access, it is open for reading instead. */
 	int descriptor;
@@ -68,12 +68,10 @@ struct dentry {
 	/* Set in place of `inode` if the name leads to another filesystem. */
 	const struct mount *mount;
 	struct dentry *hash_next;
-	/* The list of the inode's names. `alias_pprev` points to the pointer that links to this dentry. */
-	struct dentry *alias_next;
-	struct dentry **alias_pprev;
-	/* The list of the directory's children. `pprev` points to the pointer that links to this dentry. */
-	struct dentry *next;
-	struct dentry **pprev;
+	/* The neighbors in the inode's `dentries`. */
+	LIST_LINK(struct dentry) aliases;
+	/* The neighbors in the directory's `children`. */
+	LIST_LINK(struct dentry) siblings;
 	/* True if the remote node has created the name, and so knows about it (listings.c). */
 	bool is_created_remotely;
 	char name[];
@@ -99,10 +97,9 @@ struct handle {
 	int error;
 };
 
-/* A list of inodes, ordered by last use. */
+/* A list of inodes, least recently used first. */
 struct lru_list {
-	struct inode *least_recent;
-	struct inode *most_recent;
+	LIST_OF(struct inode);
 	size_t count;
 };
 

@@ -123,12 +123,12 @@ static int set_times(struct filesystem *fs, const struct inode *inode, const str
 		to_timespec(in->valid, FATTR_ATIME, FATTR_ATIME_NOW, in->atime, in->atimensec),
 		to_timespec(in->valid, FATTR_MTIME, FATTR_MTIME_NOW, in->mtime, in->mtimensec),
 	};
-	struct inode *directory = inode->dentries == NULL ? NULL : inode->dentries->directory;
+	struct inode *directory = inode->dentries.first == NULL ? NULL : inode->dentries.first->directory;
 	if (!S_ISLNK(inode->status.stx_mode) || directory == NULL || open_inode(fs, directory) != 0)
 		return BLOCKING_CALL(fs, utimensat(AT_FDCWD, proc_fd_path(inode).text, times, 0));
 	/* A stand-in may free the dentry. */
 	char name[NAME_MAX + 1];
-	snprintf(name, sizeof name, "%s", inode->dentries->name);
+	snprintf(name, sizeof name, "%s", inode->dentries.first->name);
 	return BLOCKING_CALL(fs, utimensat(directory->descriptor, name, times, AT_SYMLINK_NOFOLLOW));
 }
 
@@ -202,7 +202,7 @@ int do_watch(struct filesystem *fs, struct request *request, const struct fuse_i
 	} else {
 		map_put(&inode->watch.watchers, id, (void *)((uintptr_t)id + 1));
 		/* The node has not waited, and the file has changed while the request was on its way. */
-		if (request->header->unique == 0 && inode->dentries == NULL && inode->mount == NULL)
+		if (request->header->unique == 0 && inode->dentries.first == NULL && inode->mount == NULL)
 			send_removal_event(fs, inode, inode);
 		else if (request->header->unique == 0 && !inode->remote.is_cached)
 			send_file_event(fs, inode, "", IN_MODIFY);

@@ -46,8 +46,7 @@ enum {
  */
 static struct dentry *next_listed(const struct dentry *entry)
 {
-	struct dentry *const *first = &entry->directory->children;
-	return entry->pprev == first ? NULL : (void *)((char *)entry->pprev - offsetof(struct dentry, next));
+	return entry->siblings.previous;
 }
 
 static bool is_worth_pushing(const struct inode *inode)
@@ -62,7 +61,7 @@ static bool is_worth_pushing(const struct inode *inode)
 /* Returns true if no unread file comes shortly before this one in listing order. */
 static bool is_first_unread(const struct dentry *entry)
 {
-	for (unsigned i = 0; i < NEIGHBOR_DISTANCE_MAX && (entry = entry->next) != NULL; i += 1)
+	for (unsigned i = 0; i < NEIGHBOR_DISTANCE_MAX && (entry = entry->siblings.next) != NULL; i += 1)
 		if (is_worth_pushing(entry->inode))
 			return false;
 	return true;
@@ -117,7 +116,7 @@ static void push_neighbors(struct filesystem *fs, const struct dentry *entry, ui
 	     i += 1) {
 		const struct dentry **side = &sides[i % 2];
 		if (*side != NULL)
-			*side = i % 2 == 0 ? next_listed(*side) : (*side)->next;
+			*side = i % 2 == 0 ? next_listed(*side) : (*side)->siblings.next;
 		struct inode *inode = *side == NULL ? NULL : (*side)->inode;
 		if (!is_worth_pushing(inode) || inode->status.stx_size > NEIGHBOR_BYTES_MAX)
 			continue;
@@ -134,12 +133,12 @@ static bool has_spare_capacity(const struct filesystem *fs)
 void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t command, bool has_content)
 {
 	/* Only a file with a watch is pushed. */
-	if (inode->dentries == NULL || inode->watch.id < 0)
+	if (inode->dentries.first == NULL || inode->watch.id < 0)
 		return;
-	struct inode *directory = inode->dentries->directory;
+	struct inode *directory = inode->dentries.first->directory;
 	unsigned window = directory->readahead.next == inode->nodeid ? 4 * directory->readahead.window : 1;
 	if (window == 1 && fs->readahead->window > 0 && fs->readahead->command == command &&
-	    is_first_unread(inode->dentries))
+	    is_first_unread(inode->dentries.first))
 		window = fs->readahead->window;
 	bool is_sequential = window > 1;
 	if (!is_sequential)
@@ -147,15 +146,16 @@ void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t c
 	directory->readahead.window = window < WINDOW_FILES_MAX ? window : WINDOW_FILES_MAX;
 	directory->readahead.next = 0;
 	if (!is_sequential && !has_spare_capacity(fs)) {
-		const struct dentry *next = find_next_unread(inode->dentries);
+		const struct dentry *next = find_next_unread(inode->dentries.first);
 		directory->readahead.next = next != NULL ? next->inode->nodeid : 0;
 		return;
 	}
 	if (!is_sequential && !has_content &&
 	    ++directory->readahead.scattered_hit_count >= SCATTERED_HITS_MIN)
-		push_neighbors(fs, inode->dentries, command);
+		push_neighbors(fs, inode->dentries.first, command);
 	else
-		push_window(fs, inode->dentries, command, has_content ? PUSH_CONTENT : PUSH_LIKELY_HASHES);
+		push_window(fs, inode->dentries.first, command,
+		            has_content ? PUSH_CONTENT : PUSH_LIKELY_HASHES);
 }
 
 /* The response follows the content in its flow, but a change to the file need not wait for it. */

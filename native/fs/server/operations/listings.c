@@ -195,7 +195,8 @@ static void write_entry(struct listing_writer *writer, const char *name, const s
 		ssize_t length = readlinkat(inode->descriptor, "", target, sizeof target);
 		entry.target_length = length > 0 ? (uint16_t)length : 0;
 	}
-	if (inode != NULL && inode->nlookup == 1 && inode->dentries != NULL && !has_spare_descriptors(fs))
+	if (inode != NULL && inode->nlookup == 1 && inode->dentries.first != NULL &&
+	    !has_spare_descriptors(fs))
 		inode_close_descriptor(fs->inodes, &inode->descriptor);
 	size_t size = get_listed_entry_size(&entry);
 	struct listed_entry *written = memset(buffer_reserve(&writer->entries, size), 0, size);

@@ -98,7 +98,7 @@ static void prefetch_path(struct filesystem *fs, const struct prefetch_item *ite
 		/* A profile lacks the files that were only looked up, but a compiler reads what it finds. */
 		enum listing_kind kind = fs->server->is_for_recipes ? LIST_AHEAD_SPARSELY : LIST_AHEAD;
 		if (!is_listed(fs, inode) && !send_listing(fs, inode, SMALL_LISTING_NAMES_MAX, kind) &&
-		    inode->children == NULL)
+		    inode->children.first == NULL)
 			return;
 		size_t length = *rest == '/' ? strcspn(rest + 1, "/") : 0;
 		snprintf(name, sizeof name, "%.*s", (int)length, length == 0 ? "" : rest + 1);

@@ -51,12 +51,12 @@ struct backup *read_backup(struct filesystem *fs, struct journal *journal, const
 	if (!is_restorable(status) || path[0] != '/' || !reserve_backup(journal, status))
 		return NULL;
 	struct inode *inode = inode_find_by_status(fs->inodes, status);
-	if (inode == NULL || open_inode(fs, inode) != 0 || inode->dentries == NULL ||
+	if (inode == NULL || open_inode(fs, inode) != 0 || inode->dentries.first == NULL ||
 	    has_exported_xattrs(proc_fd_path(inode).text))
 		return NULL;
 	struct backup *backup = allocate(1, sizeof *backup + (size_t)status->stx_size);
 	backup->status = *status;
-	backup->directory = inode->dentries->directory->status;
+	backup->directory = inode->dentries.first->directory->status;
 	strcpy(backup->path, path);
 	/* A stand-in may free the inode. */
 	struct fd_path source = proc_fd_path(inode);

@@ -90,8 +90,9 @@ static int test_byte(int descriptor, off_t byte)
 static void invalidate_database(struct filesystem *fs, struct inode *inode)
 {
 	invalidate_inode(fs, inode);
-	const struct dentry *first = inode->dentries == NULL ? NULL : inode->dentries->directory->children;
-	for (const struct dentry *each = first; each != NULL; each = each->next)
+	const struct dentry *first =
+		inode->dentries.first == NULL ? NULL : inode->dentries.first->directory->children.first;
+	for (const struct dentry *each = first; each != NULL; each = each->siblings.next)
 		if (each->inode != NULL && each->inode->watch.id < 0 && S_ISREG(each->inode->status.stx_mode))
 			invalidate_inode(fs, each->inode);
 }

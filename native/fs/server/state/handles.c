@@ -98,7 +98,7 @@ void remove_handle(struct filesystem *fs, struct handle *handle)
 static bool can_reopen(const struct inode *inode)
 {
 	mode_t mode = inode->status.stx_mode;
-	return inode->dentries != NULL && mode & S_IRUSR && mode & S_IWUSR;
+	return inode->dentries.first != NULL && mode & S_IRUSR && mode & S_IWUSR;
 }
 
 /* Closes the descriptor of the next handle in turn. Returns false if all are closed. */

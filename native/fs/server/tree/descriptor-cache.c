@@ -60,7 +60,7 @@ static void evict(struct inode_table *inodes, struct inode *inode)
 {
 	lru_move(inode, NULL);
 	/* An inode without a name cannot be reopened, so it stays open until the kernel sends FORGET. */
-	if (inode->dentries != NULL || inode->mount != NULL)
+	if (inode->dentries.first != NULL || inode->mount != NULL)
 		inode_close_descriptor(inodes, &inode->descriptor);
 }
 
@@ -72,7 +72,7 @@ void evict_descriptors(struct filesystem *fs)
 	if (fs->blocking_call->start_ms != 0)
 		return;
 	while (open_inodes->count > PINNED_INODES && is_short_of_descriptors(fs)) {
-		struct inode *inode = open_inodes->least_recent;
+		struct inode *inode = open_inodes->first;
 		/* A running program needs its descriptor once it has been replaced. Whatever is read has a watch. */
 		if (may_be_program(inode) && (inode->remote.is_read || inode->watch.id >= 0))
 			lru_move(inode, programs);
@@ -80,7 +80,7 @@ void evict_descriptors(struct filesystem *fs)
 			evict(fs->inodes, inode);
 	}
 	while (programs->count > 0 && is_short_of_descriptors(fs))
-		evict(fs->inodes, programs->least_recent);
+		evict(fs->inodes, programs->first);
 }
 
 static void run_shrink(struct filesystem *fs, void *unused)
@@ -130,9 +130,9 @@ void release_if_unused(struct filesystem *fs)
 	if (fs->descriptors->is_in_use || !fs->descriptors->has_releasable_inodes)
 		return;
 	while (fs->inodes->open_programs.count > 0)
-		lru_move(fs->inodes->open_programs.least_recent, &fs->inodes->open_inodes);
-	for (struct inode *inode = fs->inodes->open_inodes.least_recent, *next; inode != NULL; inode = next) {
-		next = inode->lru.more_recent;
+		lru_move(fs->inodes->open_programs.first, &fs->inodes->open_inodes);
+	for (struct inode *inode = fs->inodes->open_inodes.first, *next; inode != NULL; inode = next) {
+		next = inode->lru.link.next;
 		if (is_released_when_idle(fs, inode))
 			evict(fs->inodes, inode);
 	}

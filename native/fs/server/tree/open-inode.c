@@ -77,7 +77,7 @@ static int open_by_path(struct filesystem *fs, const struct dentry *entry)
 		memcpy(path + at, entry->name, length);
 		path[--at] = '/';
 		inode = entry->directory;
-		entry = inode->dentries;
+		entry = inode->dentries.first;
 	} while (inode->descriptor < 0 && inode->mount == NULL);
 	lru_move(inode, &fs->inodes->open_inodes);
 	/* O_DIRECTORY triggers an automount, which a plain O_PATH open does not. */
@@ -91,8 +91,8 @@ static int open_by_any_name(struct filesystem *fs, const struct inode *inode)
 {
 	int descriptor = -1;
 	errno = ESTALE;
-	for (const struct dentry *entry = inode->dentries; entry != NULL && descriptor < 0;
-	     entry = entry->alias_next)
+	for (const struct dentry *entry = inode->dentries.first; entry != NULL && descriptor < 0;
+	     entry = entry->aliases.next)
 		descriptor = open_by_path(fs, entry);
 	return descriptor;
 }
