@@ -12,20 +12,26 @@
 enum {
 	/* The hashes that a READ asks for. They cover most libraries, and take the file server 2 ms. */
 	WINDOW_BLOCKS = 16,
-	/* Without any outcome to go by, the content of a file up to this size is requested with its hashes. */
+	/* The size up to which a file's content is requested with its hashes, if there is no outcome to go by. */
 	GUESSED_BYTES_MAX = 2 * BLOCK_BYTES,
-	/* The missing blocks of a pushed file up to this size are requested at once. */
+	/* The size up to which a pushed file's missing blocks are requested at once. */
 	PUSHED_BLOCKS_MAX = 8,
 	/* How far ahead of a sequential reader to request: a multiple of what it has read, up to a limit. */
 	HASHES_AHEAD_FACTOR = 8,
 	HASHES_AHEAD_MAX = 768,
-	/* The limit is twice what a link of 1 Gbit/s carries in 30 ms. */
+	/*
+	 * How far ahead to request content, in the same way. The limit is twice what a link of 1 Gbit/s carries in 30
+	 * ms.
+	 */
 	CONTENT_AHEAD_FACTOR = 2,
 	CONTENT_AHEAD_MAX = 64,
 	CONTENT_AHEAD_REDUCED = 8,
 };
 
-/* Each command starts without an outcome, because on a warm mount it reads only what is new or has changed. */
+/*
+ * Returns where the reader's latest outcome is kept. Each command starts without an outcome, because on a warm mount
+ * it reads only what is new or has changed.
+ */
 enum outcome *find_outcome(struct manifests *manifests, struct reader reader)
 {
 	const size_t count = sizeof manifests->command_outcomes / sizeof manifests->command_outcomes[0];
@@ -115,7 +121,7 @@ static uint64_t guess_file_bytes_max(struct manifests *manifests, const struct m
 	return outcome == OUTCOME_MISS ? UINT64_MAX : 0;
 }
 
-/* Hashes that no READ needs yet pay off only if they stay. */
+/* Returns true if hashes that no READ needs yet may be requested. They pay off only if they stay. */
 static bool may_prefetch_hashes(const struct manifests *manifests, const struct manifest *manifest)
 {
 	return has_room_for_hashes(manifests) && !manifest->is_short_lived;

@@ -4,11 +4,11 @@
 
 #include "manifests.h"
 
-/* On whose behalf a fetch is made. */
+/* The command and the kind of mount on whose behalf a fetch is made. */
 struct reader {
-	/* As in MESSAGE_REQUEST. */
+	/* The command's ID, as in MESSAGE_REQUEST. */
 	uint32_t command;
-	/* SYSTEM_MOUNT_BIT or 0. */
+	/* The kind of mount: SYSTEM_MOUNT_BIT for a system mount, otherwise 0. */
 	uint64_t system_bit;
 };
 

@@ -8,13 +8,16 @@
 #include "node/requests/server-link.h"
 
 enum {
-	/* The kernel's readahead reaches this size once a process reads sequentially. A page fault reads more. */
+	/*
+	 * The size from which a READ is always worth a fetch. The kernel's readahead reaches it once a process reads
+	 * sequentially. A page fault reads more.
+	 */
 	LARGE_READ_BYTES = 64 * 1024,
-	/* Concurrent READs of one sequential reader may arrive out of order by this much. */
+	/* The distance by which concurrent READs of one sequential reader may arrive out of order. */
 	SEQUENCE_SLACK_BYTES = 2 * BLOCK_BYTES,
 	/* The number of blocks that a file of unknown size is assumed to have. */
 	ASSUMED_BLOCK_COUNT = 8,
-	/* One fetch for the hashes, and one for the content. */
+	/* The most fetches that one READ may start: one for the hashes, and one for the content. */
 	FETCHES_PER_READ_MAX = 2,
 };
 
@@ -85,8 +88,9 @@ static bool gather_data(struct manifests *manifests, struct manifest *manifest,
 }
 
 /*
- * Small READs all over a file, as from a database, are not worth a block each. A block takes about as long as a round
- * trip, so blocks are fetched once the round trips have cost as much as the whole file would have.
+ * Decides whether to serve a READ by fetching whole blocks. Small READs all over a file, as from a database, are not
+ * worth a block each. A block takes about as long as a round trip, so blocks are fetched once the round trips have
+ * cost as much as the whole file would have.
  */
 static bool is_worth_fetching(const struct manifests *manifests, struct manifest *manifest,
                               const struct fuse_read_in *in, bool is_volatile)

@@ -22,15 +22,15 @@
 
 enum {
 	SHARD_COUNT = 256,
-	/* A pass reads shards until it has this many files, which gives an estimate within a few percent. */
+	/* The number of files at which a pass stops reading shards. It gives an estimate within a few percent. */
 	SAMPLE_FILES_MIN = 2048,
 	/* What a small file takes on most filesystems. The next pass corrects any error. */
 	DISK_BLOCK_BYTES = 4096,
-	/* This keeps a shard small enough to read in a moment. */
+	/* The most files in the cache, which keeps a shard small enough to read in a moment. */
 	FILES_MAX = 16 * 1000 * 1000,
-	/* While it fills the cache, a process makes this many passes, in order to notice what others have added. */
+	/* The number of passes that a process makes while it fills the cache, to notice what others have added. */
 	PASSES_PER_FILL = 32,
-	/* A cache file that has not been used for this long is evicted even if the cache is not full. */
+	/* The time after which an unused cache file is evicted, even if the cache is not full. */
 	UNUSED_SECONDS_MAX = 30 * 24 * 3600,
 };
 

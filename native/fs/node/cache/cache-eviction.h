@@ -7,7 +7,10 @@
 #include "wire/hash.h"
 
 enum {
-	/* A block's path is its hash in hexadecimal, with a slash after the digits that name its "shard". */
+	/*
+	 * The lengths of a shard's name and of a block's path. That path is the block's hash in hexadecimal, with a
+	 * slash after the digits that name its "shard".
+	 */
 	SHARD_NAME_LENGTH = 2,
 	CACHE_PATH_BYTES = 2 * HASH_BYTES + sizeof "/",
 };

@@ -15,7 +15,7 @@ enum { PORTABLE_NAME_MAX = 143 };
 static const uint64_t system_bits[] = {0, SYSTEM_MOUNT_BIT};
 enum { VIEW_COUNT = sizeof system_bits / sizeof system_bits[0] };
 
-/* FNV-1a, with ASCII letters folded to lowercase. */
+/* Hashes a name with FNV-1a, folding ASCII letters to lowercase. */
 static uint64_t hash_name(const char *name)
 {
 	uint64_t hash = UINT64_C(0xcbf29ce484222325);

@@ -35,7 +35,7 @@ struct cached_entry {
 	} state;
 	/* True if the kernel has been told that the name does not exist. */
 	bool has_negative_dentry;
-	/* Points into the same allocation. */
+	/* The name and its lookup response, which lie in the same allocation. */
 	struct listed_entry *listed;
 };
 
@@ -76,7 +76,7 @@ struct directory_cache {
 struct listing *get_listing(struct directory_cache *cache, uint64_t directory, uint64_t system_bit);
 /* Returns the entry with exactly this name, or NULL. */
 struct cached_entry *find_entry(const struct listing *listing, const char *name);
-/* Like find_entry, but adds an entry in the state ENTRY_ABSENT if there is none. */
+/* Returns the entry with exactly this name, and adds one in the state ENTRY_ABSENT if there is none. */
 struct cached_entry *get_entry(struct listing *listing, const char *name);
 /* Returns true if the listing proves that a lookup of the name would fail with ENOENT. */
 bool is_absent(const struct listing *listing, const char *name);

@@ -15,7 +15,7 @@ enum {
 	/* The resolution of a cache file's last-use time, which is stored as its mtime. */
 	LAST_USE_RESOLUTION_SECONDS = 3600,
 	QUEUED_BYTES_MAX = 64 * 1024 * 1024,
-	/* Requests go unanswered while the process waits for its writer. */
+	/* How long disk_cache_flush waits for the writer. Requests go unanswered meanwhile. */
 	FLUSH_TIMEOUT_MS = 2000,
 };
 
@@ -89,9 +89,9 @@ bool disk_cache_load(const struct disk_cache *cache, const uint8_t hash[HASH_BYT
 }
 
 /*
- * Path resolution stays on the root filesystem, because a hung network filesystem would block access to all
- * forwarded files. Symlinks must not lead into the FUSE mounts either, because this thread serves them and would
- * deadlock.
+ * Reads a block from the node's own file, and verifies its hash. Path resolution stays on the root filesystem,
+ * because a hung network filesystem would block access to all forwarded files. Symlinks must not lead into the FUSE
+ * mounts either, because this thread serves them and would deadlock.
  */
 bool load_from_node_file(const struct disk_cache *cache, const char *path, uint64_t offset,
                          const uint8_t hash[HASH_BYTES], void *bytes, size_t length)
@@ -108,7 +108,7 @@ bool load_from_node_file(const struct disk_cache *cache, const char *path, uint6
 	return is_equal;
 }
 
-/* A failed write only causes a later cache miss, so it is not reported. */
+/* Writes a block to its cache file. A failed write only causes a later cache miss, so it is not reported. */
 static void write_cache_file(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES],
                              const void *bytes, size_t length)
 {

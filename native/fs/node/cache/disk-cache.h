@@ -30,7 +30,7 @@ void disk_cache_open(struct disk_cache *cache);
 /* Reads the block with this hash and length into `bytes`. Returns false if the cache has no intact copy. */
 bool disk_cache_load(const struct disk_cache *cache, const uint8_t hash[HASH_BYTES], void *bytes,
                      size_t length);
-/* Like disk_cache_load, but reads at `offset` in the node's own file at `path`. */
+/* Reads a block at `offset` in the node's own file at `path`. Returns false unless the content has this hash. */
 bool load_from_node_file(const struct disk_cache *cache, const char *path, uint64_t offset,
                          const uint8_t hash[HASH_BYTES], void *bytes, size_t length);
 /*

@@ -11,7 +11,10 @@
 
 enum {
 	BUFFER_BYTES_MAX = 48 * 1024 * 1024,
-	/* A mount lasts for hours, and the blocks of a program are rarely read entirely. */
+	/*
+	 * How long after the latest buffer was added all buffers are freed. A mount lasts for hours, and the blocks
+	 * of a program are rarely read entirely.
+	 */
 	BUFFER_IDLE_MS = 60 * 1000,
 };
 
@@ -207,7 +210,10 @@ void invalidate_manifest(struct manifests *manifests, uint64_t nodeid, enum outc
 	manifest->outcome = expected;
 }
 
-/* A write within the file leaves its other blocks valid, which matters to databases. */
+/*
+ * Discards the blocks that a request changes. A write within the file leaves its other blocks valid, which matters to
+ * databases.
+ */
 void drop_changed_blocks(struct manifests *manifests, const struct fuse_in_header *request)
 {
 	const struct fuse_write_in *in = (const void *)(request + 1);

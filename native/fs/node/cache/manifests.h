@@ -14,11 +14,17 @@
 #include "node/requests/server-link.h"
 
 enum {
-	/* For each name that the node may cache (cache-limit.h). By default, the hashes cover 61 GiB. */
+	/*
+	 * The number of hashes to keep for each name that the node may cache (cache-limit.h). By default, the hashes
+	 * cover 61 GiB.
+	 */
 	BLOCKS_PER_CACHED_NAME = 2,
 	/* How many READs are forwarded as they are after a fetch has failed, or the file has changed during one. */
 	BYPASS_COUNT = 16,
-	/* A file that is read out of order, as a program is, is hashed entirely after one fetch per this many blocks. */
+	/*
+	 * The number of blocks per fetch at which a file is hashed entirely if it is read out of order, as a program
+	 * is.
+	 */
 	WHOLE_FILE_BLOCKS = 512,
 };
 
@@ -58,7 +64,7 @@ struct fetch {
 /* A READ from the kernel that is waiting for a fetch. */
 struct waiting_read {
 	struct waiting_read *next;
-	/* As in MESSAGE_REQUEST. */
+	/* The ID of the reader's command, as in MESSAGE_REQUEST. */
 	uint32_t command;
 	/* How many fetches the READ has started. */
 	unsigned fetch_count;

@@ -11,7 +11,7 @@ struct open_file {
 	bool was_unverified;
 };
 
-/* A count of 0 removes the key. */
+/* Adds `amount` to an inode's count. A count of 0 removes the key. */
 static void add_to_count(struct map *counts, uint64_t nodeid, intptr_t amount)
 {
 	map_put(counts, nodeid, (void *)((intptr_t)map_get(counts, nodeid) + amount));

@@ -88,7 +88,10 @@ static struct connection *add_connection(struct connections *connections, uint64
 	return NULL;
 }
 
-/* Any inodes of the old filesystem that are still in use become foreign inodes. */
+/*
+ * Gives an idle, retired connection to another filesystem, and returns it or NULL. Any inodes of the old filesystem
+ * that are still in use become foreign inodes.
+ */
 static struct connection *reuse_connection(const struct connections *connections, uint64_t filesystem,
                                            uint64_t system_bit)
 {
@@ -137,7 +140,7 @@ void retire_connections(const struct connections *connections, uint64_t filesyst
 			connections->all[i]->is_retired = true;
 }
 
-/* A remount makes the kernel drop the unused dentries and send FORGET for their inodes. */
+/* Remounts each connection, which makes the kernel drop the unused dentries and send FORGET for their inodes. */
 int prune_connections(const struct connections *connections)
 {
 	char name[ANCHOR_NAME_BYTES];

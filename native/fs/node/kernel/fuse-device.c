@@ -9,7 +9,10 @@
 #include "foreign-inodes.h"
 #include "memory.h"
 
-/* Enough of a request for its names: the header, a fixed structure and two names of FUSE's maximum length. */
+/*
+ * The size of the part of a request that is copied for inspection. It covers the header, a fixed structure and two
+ * names of FUSE's maximum length.
+ */
 enum { INSPECTED_BYTES_MAX = 256 + 2 * PATH_MAX };
 
 bool kernel_receive(const struct connection *connection, void *bytes, size_t capacity)

@@ -18,7 +18,10 @@ struct recent_response {
 	size_t count;
 };
 
-/* The kernel itself protects the responses to GETATTR, READ, READLINK and GETXATTR. */
+/*
+ * Returns true if an invalidation can overtake the response to this opcode. The kernel itself protects the responses
+ * to GETATTR, READ, READLINK and GETXATTR.
+ */
 static bool can_be_overtaken(uint32_t opcode)
 {
 	return (returns_entry(opcode) && opcode != OPCODE_TMPFILE) || opcode == FUSE_READDIR ||

@@ -16,7 +16,7 @@
 /* The latest request of each thread, if its response gets cached. A zeroed struct is empty. */
 struct recent_responses {
 	struct map by_thread;
-	/* Those whose response has not arrived, keyed by request ID. */
+	/* The requests whose response has not arrived, keyed by request ID. */
 	struct map by_request;
 	/* The size of `by_thread` at which the threads that have exited are removed. */
 	size_t sweep_count;

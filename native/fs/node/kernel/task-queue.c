@@ -13,7 +13,7 @@
 #include "memory.h"
 #include "watchdog.h"
 
-/* Carries the address of each queue whose first task awaits completion. */
+/* The pipe that carries the address of each queue whose first task awaits completion. */
 static int completions[2];
 
 int open_task_completions(void)

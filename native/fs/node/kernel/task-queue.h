@@ -13,9 +13,9 @@
 
 /* A unit of work, like that of uv_queue_work in libuv. Either function may be NULL. */
 struct task {
-	/* Runs on the queue's thread. */
+	/* The function that runs on the queue's thread. */
 	void (*run)(void *context, void *data);
-	/* Runs on the main thread afterward. The queue waits for it, which preserves the order. */
+	/* The function that runs on the main thread afterward. The queue waits for it, which preserves the order. */
 	void (*complete)(void *context, void *data);
 	void *context;
 	/* An allocation that is freed with the task, or NULL. */
@@ -32,12 +32,12 @@ struct task_queue {
 	/* An errno value if the thread failed to initialize, otherwise 0. */
 	int error;
 	sem_t started;
-	/* Posted by the main thread once it has completed the first task. */
+	/* The semaphore that the main thread posts once it has completed the first task. */
 	sem_t completed;
 	pthread_mutex_t lock;
-	/* Signaled when a task has been added or removed. */
+	/* The condition that is signaled when a task has been added or removed. */
 	pthread_cond_t has_changed;
-	/* The first task is in progress. `last` is valid only while there are any. */
+	/* The list of tasks, of which the first is in progress. `last` is valid only while there are any. */
 	struct task *first;
 	struct task *last;
 };

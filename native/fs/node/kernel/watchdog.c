@@ -50,7 +50,10 @@ static int receive_device(int socket)
 	return device;
 }
 
-/* `all_threads_lifeline` is a pipe that reaches end of file when all threads have exited. */
+/*
+ * Collects the connections' descriptors, and fails their requests once the main thread has exited.
+ * `all_threads_lifeline` is a pipe that reaches end of file when all threads have exited.
+ */
 _Noreturn static void run_watchdog(int socket, int all_threads_lifeline)
 {
 	int retained[] = {socket, all_threads_lifeline};

@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-/* Each connection costs a descriptor and two threads. Further filesystems become foreign inodes. */
+/* The most connections. Each costs a descriptor and two threads. Further filesystems become foreign inodes. */
 enum { CONNECTIONS_MAX = 256 };
 
 /*

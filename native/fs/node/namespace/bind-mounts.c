@@ -19,7 +19,7 @@
 #include "memory.h"
 #include "staging.h"
 
-/* A mount and its submounts are assembled in this directory, and then moved to their target atomically. */
+/* The directory in which a mount and its submounts are assembled, before they move to their target atomically. */
 static const char assembly_directory[] = "assembly";
 
 /*
@@ -97,8 +97,8 @@ const char *get_tree_path(const char *tree)
 }
 
 /*
- * Kernels before 5.6 lack openat2. On such a kernel, this function falls back to openat, which lets absolute
- * symlinks escape the root.
+ * Opens a path below `root` with openat2. Kernels before 5.6 lack that call, so there it falls back to openat, which
+ * lets absolute symlinks escape the root.
  */
 int open_in_root(const char *root, const char *path)
 {

@@ -45,9 +45,9 @@ static const char temporary_root[] = "/tmp";
 /* The user's ID outside the user namespace. */
 static uid_t outer_uid;
 /*
- * The private directory is /tmp/dsh-UID, which holds this user's dsh sockets. This flag is false if another
- * user has already created a directory at that path. The namespace is then built without the private directory,
- * so that one user cannot lock out another.
+ * Whether the private directory, /tmp/dsh-UID, is available. It holds this user's dsh sockets. The flag is false if
+ * another user has already created a directory at that path. The namespace is then built without the private
+ * directory, so that one user cannot lock out another.
  */
 static bool has_private_directory;
 

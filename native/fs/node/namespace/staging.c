@@ -99,7 +99,7 @@ static const char *format_staged_path(uint64_t anchor, uint64_t id, char path[ST
 	return path;
 }
 
-/* If this fails, the files remain accessible as foreign inodes. */
+/* Bind-mounts a submount's root at `target`. If this fails, the files remain accessible as foreign inodes. */
 static bool stage_at(const char *target, const struct submount *submount)
 {
 	char source[STAGED_PATH_BYTES];

@@ -13,10 +13,13 @@
 
 /* The threads that make mounts. */
 struct mounters {
-	/* Stages mounts at anchors, and so never blocks. Its descriptor is mountinfo, seen from the hidden root. */
+	/*
+	 * The thread that stages mounts at anchors, and so never blocks. Its descriptor is mountinfo, seen from the
+	 * hidden root.
+	 */
 	struct task_queue mounter;
 	struct task_queue in_place_mounter;
-	/* Runs control commands. */
+	/* The thread that runs control commands. */
 	struct task_queue controller;
 };
 

@@ -21,7 +21,7 @@
 #include "node/kernel/fuse-messages.h"
 #include "wire/wire.h"
 
-/* After a rename, further ones are expected for this long. */
+/* How long further renames are expected after one. */
 enum { RENAME_PERIOD_MS = 1000 };
 
 /* A directory's name and the nodeid of its parent directory. */
@@ -145,7 +145,7 @@ static uint64_t find_anchor(const struct map *paths, const struct connection *co
 	return connection->mount_root | connection->system_bit;
 }
 
-/* Leaves `sibling_path` empty for a system mount, where nothing is renamed. */
+/* Sets the submount's `sibling_path`. Leaves it empty for a system mount, where nothing is renamed. */
 static void find_sibling_path(const struct map *paths, uint64_t directory, struct submount *submount)
 {
 	char name[ANCHOR_NAME_BYTES], path[PATH_MAX];

@@ -31,7 +31,10 @@ enum {
 /* An ID map in the format of user_namespaces(7): lines of `INSIDE OUTSIDE COUNT`. */
 struct id_map {
 	char text[MAP_BYTES_MAX];
-	/* These keep growing when the map exceeds the kernel's limits, although `text` does not. */
+	/*
+	 * The map's size in bytes and lines. Both keep growing when the map exceeds the kernel's limits, although
+	 * `text` does not.
+	 */
 	size_t length;
 	unsigned line_count;
 };

@@ -97,7 +97,10 @@ static uint64_t parse_signal_set(const char *status, const char *label)
 	return field == NULL ? 0 : strtoull(field + strlen(label), NULL, 16);
 }
 
-/* A signal that was sent to a whole process stays pending while the process exits. */
+/*
+ * Returns true if a pending signal will terminate the thread. A signal that was sent to a whole process stays pending
+ * while the process exits.
+ */
 static bool has_fatal_signal(const struct command_lookup *commands, pid_t thread)
 {
 	static const int harmless[] = {SIGCHLD, SIGCONT, SIGSTOP, SIGTSTP,

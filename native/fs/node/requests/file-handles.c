@@ -9,7 +9,7 @@
 #include "memory.h"
 #include "wire/wire.h"
 
-/* Set in the ID of the directory handle that uses the readdir cache. */
+/* The bit that marks the ID of the directory handle that uses the readdir cache. */
 #define CACHING_HANDLE_BIT (UINT64_C(1) << 63)
 
 struct handle *handles_find(const struct handles *handles, uint64_t id)
@@ -82,16 +82,17 @@ void handles_remove(struct handles *handles, struct handle *handle)
 	free(handle);
 }
 
-/* A system mount has its own readdir cache. */
+/* Returns a directory's key in `cached_directories`. A system mount has its own readdir cache. */
 static uint64_t readdir_cache_key(const struct fuse_in_header *request)
 {
 	return request->nodeid | (request->unique & SYSTEM_MOUNT_BIT);
 }
 
 /*
- * The kernel has one cached listing per directory. If one reader refills the listing while a second reader is
- * halfway through, the second can miss entries or reach the end early (fuse_readdir_cached in Linux). So only
- * one open handle of a directory uses that cache, and concurrent readers query the file server.
+ * Builds the response to OPENDIR, and decides whether the handle uses the kernel's readdir cache. The kernel has one
+ * cached listing per directory. If one reader refills the listing while a second reader is halfway through, the
+ * second can miss entries or reach the end early (fuse_readdir_cached in Linux). So only one open handle of a
+ * directory uses that cache, and concurrent readers query the file server.
  */
 struct fuse_open_out handles_open_directory(struct handles *handles, const struct fuse_in_header *request)
 {

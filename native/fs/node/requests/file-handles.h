@@ -32,7 +32,7 @@ struct handles {
 	/* Two indexes of struct handle: by `id`, and by `pending_request`. */
 	struct map by_id;
 	struct map by_request;
-	/* The sum over all handles. */
+	/* The sum of `unconfirmed_bytes` over all handles. */
 	size_t unconfirmed_bytes;
 	/* The bytes of each filesystem's latest MESSAGE_WRITE_CREDIT, in place of a pointer. */
 	struct map write_credits;

@@ -9,7 +9,7 @@
 /* A command whose output is redirected to a file. Its flushes are numbered from 1, and run one at a time. */
 struct redirected_command {
 	int socket;
-	/* 0 until the runner has sent it. */
+	/* The command's ID, or 0 until the runner has sent it. */
 	uint32_t id;
 	uint64_t requested_flush;
 	uint64_t completed_flush;
@@ -19,7 +19,7 @@ struct redirected_command {
 /* The connections from the runner. */
 struct output_flushes {
 	int listener;
-	/* Readable when receive_flush_results has work to do. */
+	/* An epoll(7) descriptor that is readable when receive_flush_results has work to do. */
 	int epoll;
 	/* Each struct redirected_command by its ID, until the command has finished. */
 	struct map commands;

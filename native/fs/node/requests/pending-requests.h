@@ -12,8 +12,9 @@
 #include "map.h"
 
 /*
- * A request is first checked at this age, so ordinary requests cost no wakeup. Polling is necessary, because the
- * kernel sends an INTERRUPT only for the first signal, and none for a process that is already exiting.
+ * The interval at which a request is checked for a killed process. The first check comes at this age too, so ordinary
+ * requests cost no wakeup. Polling is necessary, because the kernel sends an INTERRUPT only for the first signal, and
+ * none for a process that is already exiting.
  */
 enum { KILL_CHECK_MS = 250 };
 

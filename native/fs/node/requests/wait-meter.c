@@ -8,9 +8,12 @@
 #include "memory.h"
 
 enum {
-	/* Reports are sent after this much waiting, so a fast link hardly carries any. */
+	/* The amount of waiting after which reports are sent, so that a fast link hardly carries any. */
 	REPORT_INTERVAL_MS = 1000,
-	/* A longer pause between two responses is an outage or a frozen disk, which have notices of their own. */
+	/*
+	 * The longest pause between two responses that counts as a wait. A longer one is an outage or a frozen disk,
+	 * which have notices of their own.
+	 */
 	PAUSE_MS_MAX = 2000,
 };
 

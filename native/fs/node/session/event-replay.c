@@ -1,6 +1,7 @@
 /*
- * The kernel generates inotify events only for its own system calls. So a thread repeats each local change on the
- * mount, and the node reports success without forwarding it. The file server gets only queries from that thread.
+ * Replays local changes on the mount, because the kernel generates inotify events only for its own system calls. A
+ * thread repeats each change, and the node reports success without forwarding it. The file server gets only queries
+ * from that thread.
  *
  * Names are created and removed with "placeholder" inodes. Their dentries expire at once, so no other process sees them.
  */
@@ -19,7 +20,7 @@
 #include "node/namespace/staging.h"
 #include "wire/hash.h"
 
-/* The first is the default length of an inotify queue. */
+/* The limits on queued events and on attempts at a removal. The first is the default length of an inotify queue. */
 enum { QUEUED_EVENTS_MAX = 16384, REMOVAL_ATTEMPTS_MAX = 8 };
 enum { FILE_CHANGES = IN_MODIFY | IN_ATTRIB | IN_CLOSE_WRITE };
 
@@ -35,7 +36,7 @@ struct replay {
 	uint64_t hash[HASH_BYTES / sizeof(uint64_t)];
 	/* The name of the source of a rename. */
 	char source[ANCHOR_NAME_BYTES];
-	/* Relative to the hidden root. */
+	/* The file's path, relative to the hidden root. */
 	char path[];
 };
 
@@ -57,7 +58,10 @@ static bool replay_name_change(struct replay *replay, int directory, const char 
 	return false;
 }
 
-/* A file that is gone needs no event, because that of its removal follows. */
+/*
+ * Causes the event `mask` for a file, and returns false on failure. A file that is gone needs no event, because that
+ * of its removal follows.
+ */
 static bool replay_file_change(uint64_t mask, int directory, const char *name)
 {
 	struct stat status;

@@ -65,8 +65,8 @@ static bool is_noop_release(const struct remote_fs *fs, const struct fuse_in_hea
 }
 
 /*
- * The file server may hold no descriptor for a file that it has only listed, and needs one in case the file is
- * replaced before the first read.
+ * Returns true if no process is known to have read or written the file. The file server may hold no descriptor for a
+ * file that it has only listed, and needs one in case the file is replaced before the first read.
  */
 static bool is_unread(const struct remote_fs *fs, uint64_t nodeid)
 {
@@ -105,7 +105,10 @@ static bool try_open(struct remote_fs *fs, const struct fuse_in_header *header)
 	return true;
 }
 
-/* A response that reveals a file must not overtake content invalidations, wherever it comes from. */
+/*
+ * Responds to a request from the directory cache, if possible. A response that reveals a file must not overtake
+ * content invalidations, wherever it comes from.
+ */
 static bool try_directory_cache(struct remote_fs *fs, struct fuse_in_header *header)
 {
 	struct fuse_out_header *response = query_directory_cache(&fs->directories, header);

@@ -19,7 +19,10 @@ struct held_request {
 	int64_t check_ms;
 };
 
-/* A handle that has started with an empty file can only destroy its own data. */
+/*
+ * Returns true if the request may destroy existing data. A handle that has started with an empty file can only
+ * destroy its own data.
+ */
 static bool is_destructive(const struct handles *handles, const struct fuse_in_header *header)
 {
 	const struct fuse_write_in *write = (const void *)(header + 1);
@@ -35,7 +38,10 @@ static bool is_destructive(const struct handles *handles, const struct fuse_in_h
 	return handle == NULL || !handle->was_empty;
 }
 
-/* The reads and writes of one file keep their order, as in server-link.c. */
+/*
+ * Returns true if a READ or WRITE must wait behind a held WRITE of its file. The reads and writes of one file keep
+ * their order, as in server-link.c.
+ */
 static bool follows_held_write(const struct held_request *each, const struct fuse_in_header *header)
 {
 	for (; each != NULL && each->header != header; each = each->next)

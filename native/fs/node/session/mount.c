@@ -78,7 +78,10 @@ static bool start_in_hidden_root(struct remote_fs *fs)
 	       open_connection(&fs->connections, 0, SYSTEM_MOUNT_BIT) != NULL;
 }
 
-/* Returns false after printing an error. */
+/*
+ * Creates the namespaces, starts the threads and connections, and greets the file server. Returns false after
+ * printing an error.
+ */
 static bool start_session(struct remote_fs *fs, struct caller_ids caller)
 {
 	struct hello hello = {.version = FILES_VERSION, .pid = (uint32_t)getpid()};

@@ -116,7 +116,7 @@ static bool adapt_response(struct remote_fs *fs, const struct connection *connec
 	return defer_until_mounted(&fs->submounts, connection, request, response);
 }
 
-/* Like deliver_response, but a pending request stays pending. */
+/* Delivers a response like deliver_response, but leaves a pending request pending. */
 static void route_response(struct remote_fs *fs, const struct fuse_out_header *header, const void *body)
 {
 	struct connection *connection = find_request_connection(&fs->connections, header->unique);

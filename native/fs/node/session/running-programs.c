@@ -24,7 +24,7 @@ struct program_search {
 	uint64_t inode_number;
 	/* The device numbers of the file's two connections, or 0. */
 	dev_t devices[2];
-	/* The result. */
+	/* The processes that the search has found. */
 	pid_t *processes;
 	size_t process_count;
 	char path[PATH_MAX];

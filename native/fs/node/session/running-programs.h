@@ -6,12 +6,12 @@
 #include "node/requests/command-lookup.h"
 #include "wire/wire.h"
 
-/* Finds and kills the processes of changed programs. */
+/* The thread that finds and kills the processes of changed programs. */
 struct program_searcher {
 	const struct connections *connections;
 	const struct command_lookup *commands;
 	struct wire *wire;
-	/* Its descriptor is the node's /proc. */
+	/* The queue of searches, whose descriptor is the node's /proc. */
 	struct task_queue queue;
 	/* The number of unfinished searches. */
 	size_t search_count;

@@ -20,7 +20,7 @@ struct copy_store {
 	uint64_t spill_used_bytes;
 	struct chunk *free_chunks;
 	size_t memory_bytes;
-	/* Each chunk remembers the generation in which it was last stored to. */
+	/* The current generation. Each chunk remembers the one in which it was last stored to. */
 	uint64_t generation;
 };
 
@@ -28,7 +28,7 @@ struct copy_store {
 struct sparse_copy {
 	/* The chunks, keyed by their offset in the file. */
 	struct map chunks;
-	/* Counts the bytes that went to memory over the budget because the disk had no room for them. */
+	/* The number of bytes that went to memory over the budget because the disk had no room for them. */
 	size_t excess_bytes;
 	/* True if content was lost to a disk error. */
 	bool is_damaged;

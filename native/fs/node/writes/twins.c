@@ -16,7 +16,9 @@
 #include "node/kernel/invalidations.h"
 #include "wire/block-diff.h"
 
-/* A twin that has put this much into memory for lack of disk space is evicted, along with the cached pages. */
+/*
+ * The amount that a twin may put into memory for lack of disk space. It is then evicted, along with the cached pages.
+ */
 enum { EXCESS_BYTES_MAX = 32 * 1024 * 1024 };
 
 struct twin {
@@ -24,8 +26,8 @@ struct twin {
 	/* The number of handles that are open for reading and writing. */
 	unsigned handle_count;
 	/*
-	 * The kernel drops the older pages while it opens the handle `clearing_handle`. The first request on that
-	 * handle shows that it has finished, and that the twin is complete.
+	 * The handle during whose open the kernel drops the older pages. The first request on that handle shows that
+	 * the kernel has finished, and that the twin is complete.
 	 */
 	uint64_t clearing_handle;
 	bool is_complete;
@@ -83,7 +85,7 @@ static void release_handle(struct twins *twins, struct twin *twin, uint64_t node
 	twins->retained[0] = nodeid;
 }
 
-/* Reports that the kernel has dropped the pages that it had before `generation`. */
+/* The notice that the kernel has dropped the pages that it had before `generation`. */
 struct twin_eviction {
 	uint64_t nodeid;
 	uint64_t generation;

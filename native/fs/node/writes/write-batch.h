@@ -9,10 +9,10 @@
 
 #include "wire/wire.h"
 
-/* A batch of this size is sent at once. */
+/* The size at which a batch is sent at once. */
 enum { BATCH_BYTES_MAX = 128 * 1024 };
 
-/* A zeroed struct is an empty batch. */
+/* The messages that may wait in the send queue. A zeroed struct is an empty batch. */
 struct write_batch {
 	/* The length of the send queue after the last batched message, and that message's offset in it. */
 	size_t end;

@@ -12,8 +12,8 @@ enum {
 	/* The cost of a write in the file server's queue, in addition to its data. */
 	WRITE_OVERHEAD_BYTES = 128,
 	/*
-	 * Bounds the data that piles up in the file server while a disk is blocked. Above this total, each handle
-	 * gets only a small window, so that other commands still make progress.
+	 * The limit on unconfirmed writes, which pile up in the file server while a disk is blocked. Above this
+	 * total, each handle gets only a small window, so that other commands still make progress.
 	 */
 	UNCONFIRMED_BYTES_MAX = 64 * 1024 * 1024,
 	SMALL_WINDOW_BYTES = 64 * 1024,

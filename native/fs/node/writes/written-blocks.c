@@ -7,13 +7,13 @@
 #include "clock.h"
 
 enum {
-	/* Most temporary files are gone by this time after they were closed. */
+	/* The delay between closing a file and saving it. Most temporary files are gone by then. */
 	SAVE_DELAY_MS = 500,
-	/* Bounds the time for which requests wait, and the memory that the disk cache's queue takes. */
+	/* The limits on the time for which requests wait, and on the memory that the disk cache's queue takes. */
 	BLOCKS_PER_TURN = 8,
 	QUEUED_BYTES_MAX = 16 * 1024 * 1024,
 	QUEUE_POLL_MS = 20,
-	/* Bounds the delay of the exit. */
+	/* The most content to save at exit, which bounds the delay of the exit. */
 	EXIT_BYTES_MAX = 48 * 1024 * 1024,
 };
 

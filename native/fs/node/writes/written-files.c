@@ -15,8 +15,8 @@
 
 enum {
 	/*
-	 * On a fast link, copying slows a large sequential write down noticeably, and saves little. So such a file
-	 * loses its copy at this size, if the quantum shows a link of about 40 MB/s or more.
+	 * The size at which a sequentially written file loses its copy, if the quantum shows a link of about 40 MB/s
+	 * or more. On a fast link, copying slows a large sequential write down noticeably, and saves little.
 	 */
 	STREAM_BYTES_MAX = 64 * 1024 * 1024,
 	FAST_QUANTUM_BYTES = 1024 * 1024,
@@ -129,7 +129,10 @@ static bool is_worth_keeping(const struct written_files *files, const struct wri
 	return !is_fast_stream && !is_store_full(&files->store);
 }
 
-/* A WRITE is applied at once, because most get no response. Other changes are applied when they have succeeded. */
+/*
+ * Updates a file's copy for a request. A WRITE is applied at once, because most get no response. Other changes are
+ * applied when they have succeeded.
+ */
 void written_files_record_request(struct written_files *files, const struct fuse_in_header *header)
 {
 	struct written_file *file = map_get(&files->by_nodeid, header->nodeid);

@@ -31,7 +31,7 @@ struct written_file {
 	bool has_random_writes;
 	/* False if the latest attributes have shown no link, or an owner-only mode, which HINT_PRIVATE may lag behind. */
 	bool is_public;
-	/* The content before this offset is in the disk cache. */
+	/* The offset up to which the content is in the disk cache. */
 	uint64_t saved_bytes;
 	/* The monotonic time at which the file has entered the `closed` list. */
 	int64_t closed_ms;
