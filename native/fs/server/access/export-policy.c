@@ -20,7 +20,10 @@ struct subject {
 	struct access access;
 };
 
-/* The status is read again, because inotify does not report every change of the mode. */
+/*
+ * Fills in `subject` for an open inode. The status is read again, because inotify does not report every change of the
+ * mode.
+ */
 static void examine(struct filesystem *fs, const struct inode *inode, struct subject *subject)
 {
 	inode_path(inode, subject->path);
@@ -117,8 +120,9 @@ static bool is_protected_ancestor(const struct access *access)
 }
 
 /*
- * The agent must be able to search a directory above a protected path for links, and no other account may get to
- * read or replace what is below.
+ * Returns true for a directory whose mode and owner must not change, because a protected path leads through it. The
+ * agent must be able to search a directory above a protected path for links, and no other account may get to read or
+ * replace what is below.
  */
 static bool has_fixed_access(const struct subject *subject)
 {
@@ -133,7 +137,10 @@ int check_access_change(struct filesystem *fs, const struct inode *inode)
 	                                  : 0;
 }
 
-/* `install -d` and `cp -a` create a directory first, and then give it a mode such as 0755. */
+/*
+ * Returns true if `mode` is a harmless first mode for a directory that the node has created. `install -d` and `cp -a`
+ * create a directory first, and then give it a mode such as 0755.
+ */
 static bool is_initial_mode(const struct filesystem *fs, const struct statx *status, mode_t mode)
 {
 	return is_created_remotely(fs, status) && (mode & (S_IRWXU | S_IWOTH)) == S_IRWXU;

@@ -16,7 +16,7 @@ enum {
 	CLOCK_SLACK_MS = 20,
 	/* How many processes a busy machine can start before the file server has handled an event. */
 	RECENT_PIDS_MAX = 100,
-	/* PF_KTHREAD. */
+	/* The flag of a kernel thread in /proc/PID/stat, PF_KTHREAD. */
 	KERNEL_THREAD_FLAG = 0x200000,
 };
 

@@ -11,7 +11,7 @@
 #include "server/inodes/inode-table.h"
 #include "server/inodes/paths.h"
 
-/* Beyond this many, a file loses its exemption when the remote kernel forgets it. */
+/* The most entries in `created_files`. Beyond that, a file loses its exemption when the remote kernel forgets it. */
 enum { REMEMBERED_CREATIONS_MAX = 256 * 1024 };
 
 static struct rule_match match_rules(struct export_policy *policy, const char *path)

@@ -14,17 +14,17 @@
 
 /* The kinds of rule. The first three restrict access, and the others grant it. */
 enum rule_kind {
-	/* Files can be neither read nor changed. */
+	/* A ban on reading and changing files. */
 	RULE_SECRET,
-	/* Files cannot be changed. */
+	/* A ban on changing files. */
 	RULE_READ_ONLY,
-	/* Owner-only files can be neither read nor changed. */
+	/* A ban on reading and changing owner-only files. */
 	RULE_PRIVATE,
-	/* Overrides RULE_PRIVATE, unless that rule is more specific. */
+	/* An exemption from RULE_PRIVATE, unless that rule is more specific. */
 	RULE_USABLE,
-	/* Overrides RULE_PRIVATE and the ban on reading of RULE_SECRET, unless they are more specific. */
+	/* An exemption from RULE_PRIVATE and from RULE_SECRET's ban on reading, unless they are more specific. */
 	RULE_READABLE,
-	/* Overrides all three restrictions. */
+	/* An exemption from all three restrictions. */
 	RULE_ALLOW,
 	/* A working directory. It is writable even in a system directory. */
 	RULE_WORKING,

@@ -21,7 +21,10 @@
 enum {
 	/* The kernel's PID_MAX_LIMIT. */
 	PID_LIMIT = 4 * 1024 * 1024,
-	/* Bounds the claims of each command, and those of all ended ones. The kernel searches its locks linearly. */
+	/*
+	 * The limit on the claims of each command, and on those of all ended ones. The kernel searches its locks
+	 * linearly.
+	 */
 	CLAIMS_MAX = 1024,
 	/* The size of a claim's key, and of a time in milliseconds within an entry of the history. */
 	KEY_BITS = 61,
@@ -158,7 +161,7 @@ static bool is_used_locally(const struct pid_names *names, const struct pid_name
 	       !has_entry(names, to_history_range(hash_pid_name(name), change_ms));
 }
 
-/* Returns false if a process with the same ID on another machine uses the name. */
+/* Claims a name for a command. Returns false if a process with the same ID on another machine uses it. */
 static bool claim_name(struct pid_names *names, struct command *command, const struct pid_name *name)
 {
 	uint64_t key = hash_pid_name(name);

@@ -46,7 +46,10 @@ void change_rule(struct server *server, enum rule_kind kind, const char *pattern
 	pthread_mutex_unlock(&server->lock);
 }
 
-/* The next OPEN evaluates the rules again, and clears the hint if the file is still readable. */
+/*
+ * Gives HINT_PROTECTED to the inodes that a removed rule may have made readable. The next OPEN evaluates the rules
+ * again, and clears the hint if the file is still readable.
+ */
 void revoke_granted_files(struct filesystem *fs)
 {
 	uint64_t tags = atomic_exchange(&fs->grants->revoked_tags, 0);

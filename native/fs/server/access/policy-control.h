@@ -7,12 +7,12 @@
 
 /* The last thing that the policy has refused during a request. */
 struct refusal {
-	/* One of the ACTION_ names in control.generated.h, or NULL. */
+	/* The refused action: one of the ACTION_ names in control.generated.h, or NULL. */
 	const char *action;
 	char path[PATH_BYTES];
 };
 
-/* Like change_rule, for a rule in the form `KIND PATTERN`. Returns false if it is malformed. */
+/* Adds or removes a rule that is given as `KIND PATTERN`. Returns false if it is malformed. */
 bool change_rule_by_name(struct server *server, const char *rule, bool is_added);
 /* Adds or removes a rule. The path must be free of symlinks. */
 void change_rule(struct server *server, enum rule_kind kind, const char *pattern, bool is_added);

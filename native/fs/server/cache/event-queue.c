@@ -6,7 +6,7 @@
 
 #include "server/runtime/mailbox.h"
 
-/* If a blocked worker accumulates this many bytes of events, they are replaced by IN_Q_OVERFLOW. */
+/* The most bytes of events that a blocked worker may accumulate. Beyond that, they are replaced by IN_Q_OVERFLOW. */
 enum { QUEUED_BYTES_MAX = 4 * 1024 * 1024 };
 
 static void append_event(struct buffer *events, int watch, uint32_t mask, const char *name)

@@ -21,7 +21,7 @@ struct inotify_instance {
 
 /* The events of one filesystem. */
 struct event_queue {
-	/* Those that the worker has not picked up, as a sequence of struct inotify_event. */
+	/* The events that the worker has not picked up, as a sequence of struct inotify_event. */
 	struct buffer events;
 	/* The number of the oldest event that the worker has not finished handling, or 0. */
 	uint64_t oldest_event;
@@ -36,8 +36,8 @@ struct event_queue {
 };
 
 /*
- * Stands in for an inotify mask in an event that names a path, not a directory entry. The event's `wd` is the
- * lower part of a mount's nodeid, and its `name` is a path below that mount, with a leading slash.
+ * The values that stand in for an inotify mask in an event that names a path, not a directory entry. The event's `wd`
+ * is the lower part of a mount's nodeid, and its `name` is a path below that mount, with a leading slash.
  */
 enum path_event {
 	/* Something was mounted or unmounted at the path. */

@@ -8,7 +8,10 @@
 #include "server/inodes/inode-table.h"
 #include "server/protocol/id-map.h"
 
-/* Covers the coarsest timestamps, of two seconds, and some skew of an NFS server's clock. */
+/*
+ * The age up to which a ctime counts as young. It covers the coarsest timestamps, of two seconds, and some skew of an
+ * NFS server's clock.
+ */
 enum { RACY_SECONDS = 3 };
 
 void invalidate_dentry(struct filesystem *fs, const struct inode *directory, const char *name)
@@ -99,7 +102,10 @@ void drop_refused_data(struct filesystem *fs, struct inode *inode)
 	invalidate_inode(fs, inode);
 }
 
-/* The depth is bounded, because a node can nest directories at will, and stale dentries can form a cycle. */
+/*
+ * Sends MESSAGE_REPLACED for an inode and its descendants. The depth is bounded, because a node can nest directories
+ * at will, and stale dentries can form a cycle.
+ */
 static void report_tree_replaced(struct filesystem *fs, const struct inode *inode, unsigned depth)
 {
 	send_message(fs->server->output, MESSAGE_REPLACED, &inode->nodeid, sizeof inode->nodeid, NULL, 0);
@@ -161,8 +167,9 @@ void set_inode_hints(struct filesystem *fs, struct inode *inode, uint32_t hints)
 }
 
 /*
- * Without a watch, only a new status reveals a change, and a change within one tick of the filesystem's clock
- * leaves none. So content that is younger than that is "racy", as git calls it, and the next revalidation drops it.
+ * Records that the node has the file's content, and whether that content is racy. Without a watch, only a new status
+ * reveals a change, and a change within one tick of the filesystem's clock leaves none. So content that is younger
+ * than that is "racy", as git calls it, and the next revalidation drops it.
  */
 void record_cached_content(struct inode *inode)
 {

@@ -13,7 +13,7 @@
 void invalidate_dentry(struct filesystem *fs, const struct inode *directory, const char *name);
 /* Invalidates the remote kernel's attributes and content for an inode, if it has cached any. */
 void invalidate_inode(struct filesystem *fs, struct inode *inode);
-/* Like invalidate_inode, for a file that is not known to have changed. The node then expects to have its content. */
+/* Invalidates an inode whose file is not known to have changed. The node then expects to have its content. */
 void expire_inode(struct filesystem *fs, struct inode *inode);
 /* Invalidates only the attributes. The node keeps the content, but does not use it until finish_revalidation. */
 void require_revalidation(struct filesystem *fs, struct inode *inode);

@@ -28,11 +28,20 @@
 static const off_t entry_bytes = (off_t)1 << 32;
 
 enum {
-	/* A claim exceeds the watches in use by a quarter plus this many, so that it rarely needs to change. */
+	/*
+	 * The margin by which a claim exceeds the watches in use, on top of a quarter, so that it rarely needs to
+	 * change.
+	 */
 	SPARE_WATCHES = 32,
-	/* Watching ahead leaves at least this many, or it would cause the prunes that undo it, again and again. */
+	/*
+	 * The fewest watches that watching ahead leaves free. Otherwise it would cause the prunes that undo it, again
+	 * and again.
+	 */
 	DEMAND_WATCHES_MIN = 1024,
-	/* The pause between two prunes doubles while they do not help, because each one empties the node's cache. */
+	/*
+	 * The range of the pause between two prunes. It doubles while they do not help, because each one empties the
+	 * node's cache.
+	 */
 	PRUNE_PAUSE_MS_MIN = 1000,
 	PRUNE_PAUSE_MS_MAX = 32 * 1000,
 };
@@ -150,7 +159,7 @@ static void update_claim(struct watch_budget *budget)
 		ledger_claim(&budget->ledger, budget->claim);
 }
 
-/* Directories leave a quarter of the limit to files, whose watches can always be made room for. */
+/* Returns the limit on directory watches. It leaves a quarter to files, whose watches can always be made room for. */
 static size_t directory_limit(const struct watch_budget *budget)
 {
 	return budget->limit / 4 * 3;

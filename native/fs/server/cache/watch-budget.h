@@ -38,9 +38,9 @@ struct watch_budget {
 
 /* What the server must do to stay within its budget. */
 struct watch_pressure {
-	/* Drop some file watches. */
+	/* True if some file watches must be dropped. */
 	bool should_evict;
-	/* Make the remote kernel evict its unused directories. */
+	/* True if the remote kernel must evict its unused directories. */
 	bool should_prune;
 };
 

@@ -57,7 +57,10 @@ static int add_watch(struct filesystem *fs, const char *path, bool reports_opens
 	return is_new ? watch : -1;
 }
 
-/* Eviction is a task of its own, because a request in progress relies on the watches that it has seen. */
+/*
+ * Starts the evictions and the prune that `pressure` calls for. Eviction is a task of its own, because a request in
+ * progress relies on the watches that it has seen.
+ */
 static void free_watches(struct server *server, struct watch_pressure pressure)
 {
 	for (struct filesystem *fs = server->filesystems; pressure.should_evict && fs != NULL; fs = fs->next)

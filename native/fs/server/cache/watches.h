@@ -36,7 +36,7 @@ void restore_watch(struct filesystem *fs, struct inode *inode);
 void unwatch_inode(struct filesystem *fs, struct inode *inode);
 /* Tells a command, at most once, that its file watcher misses changes. */
 void warn_watcher(struct filesystem *fs, uint32_t command_id);
-/* Does so for each command that watches the inode. */
+/* Calls warn_watcher for each command that watches the inode. */
 void warn_watchers(struct filesystem *fs, const struct inode *inode);
 /* Drops a file from the remote cache, and removes its watch. */
 void evict_file_watch(struct filesystem *fs, struct inode *inode);

@@ -35,9 +35,10 @@ static void evict_negative_dentries(struct filesystem *fs)
 }
 
 /*
- * The file server does not choose the positive dentries to evict, because only the remote kernel knows which
- * are unused. Invalidating a dentry that is in use would detach the mounts on it and break getcwd(3) below it.
- * So the file server sends the `prune` control command, and the remote node evicts them itself.
+ * Evicts the negative dentries and requests a prune, if there are too many dentries. The file server does not choose
+ * the positive dentries to evict, because only the remote kernel knows which are unused. Invalidating a dentry that
+ * is in use would detach the mounts on it and break getcwd(3) below it. So the file server sends the `prune` control
+ * command, and the remote node evicts them itself.
  */
 void limit_dentries(struct filesystem *fs)
 {

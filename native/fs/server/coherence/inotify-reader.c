@@ -10,7 +10,7 @@
 
 enum {
 	READ_BYTES = 64 * 1024,
-	/* An event with the longest name and its padding. FUSE allows names beyond NAME_MAX. */
+	/* The size of an event with the longest name and its padding. FUSE allows names beyond NAME_MAX. */
 	EVENT_BYTES_MAX = 2 * sizeof(struct inotify_event) + PATH_MAX,
 };
 
@@ -28,7 +28,10 @@ static void distribute_event(struct server *server, const struct inotify_event *
 	}
 }
 
-/* Reading and queuing happen under one lock, so that an empty inotify queue means that no event is in transit. */
+/*
+ * Reads the pending inotify events, and queues them for their workers. Reading and queuing happen under one lock, so
+ * that an empty inotify queue means that no event is in transit.
+ */
 static void distribute_events_locked(struct server *server)
 {
 	_Alignas(struct inotify_event) char bytes[READ_BYTES];

@@ -60,7 +60,10 @@ static void invalidate_after_event(struct filesystem *fs, struct inode *inode, c
 	invalidate_with_status(fs, inode, current);
 }
 
-/* What is below an unsearchable directory counts as changed, because it may become reachable again. */
+/*
+ * Reads an inode's status after the event `mask`, and invalidates the inode if necessary. What is below an
+ * unsearchable directory counts as changed, because it may become reachable again.
+ */
 static void revalidate_inode(struct filesystem *fs, struct inode *inode, uint32_t mask)
 {
 	struct statx current;

@@ -49,7 +49,10 @@ void test_for_writer(struct filesystem *fs, struct inode *inode, int descriptor)
 	set_suspect(fs, inode, has_writer);
 }
 
-/* Opening for reading does not wait for a frozen disk, and readahead holds a dentry that a stand-in could free. */
+/*
+ * Opens an inode's file without waiting for a lease. Only an open for writing is a BLOCKING_CALL: opening for reading
+ * does not wait for a frozen disk, and readahead holds a dentry that a stand-in could free.
+ */
 static int try_open(struct filesystem *fs, const struct inode *inode, int flags)
 {
 	struct fd_path link = proc_fd_path(inode);

@@ -16,7 +16,7 @@
 #include "server/tree/descriptor-cache.h"
 #include "server/tree/open-inode.h"
 
-/* A larger program is not compared with its hashes, because other requests wait meanwhile. */
+/* The size of the largest program that is compared with its hashes, because other requests wait meanwhile. */
 enum { HASHED_BYTES_MAX = 32 * 1024 * 1024 };
 
 /* Opens a file for reading, without changing its atime or leaving its filesystem busy. Returns -1 on failure. */

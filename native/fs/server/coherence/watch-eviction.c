@@ -1,6 +1,7 @@
 /*
- * Losing a watch costs a revalidation, not the content. The node drops only the file's attributes, so its kernel
- * requests them before the next open. If the file has no writer at first, any change in the meantime is noticed:
+ * Drops and restores file watches, so that losing a watch costs a revalidation, not the content. The node drops only
+ * the file's attributes, so its kernel requests them before the next open. If the file has no writer at first, any
+ * change in the meantime is noticed:
  *
  *   - The watch on the directory reports writes through the file's only name, and the close of a mapping.
  *   - A change through another name requires a new hard link, which changes the ctime.
@@ -27,13 +28,15 @@
 #include "server/inodes/file-status.h"
 #include "server/tree/open-inode.h"
 
-/* By default, the inotify queue holds 16,384 events. */
+/*
+ * The number of removed watches after which their events are read. By default, the inotify queue holds 16,384 events.
+ */
 enum { UNREAD_REMOVALS_MAX = 1024 };
 
 /* A watch that could be dropped. */
 struct candidate {
 	struct inode *inode;
-	/* The kernel numbers watches in order of creation. */
+	/* The watch descriptor, which the kernel assigns in order of creation. */
 	int watch;
 	/* How much would have to be hashed again if the file is open on the node. */
 	uint64_t cost_bytes;

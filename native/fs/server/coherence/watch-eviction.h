@@ -5,13 +5,13 @@
 #include "server/inodes/inode.h"
 #include "server/runtime/filesystem.h"
 
-/* The task that drops a quarter of a filesystem's file watches, unless other filesystems have many more. */
+/* Drops a quarter of a filesystem's file watches, unless other filesystems have many more. Runs as a task. */
 void run_watch_eviction(struct filesystem *fs, void *unused);
 /* Reads the events that removed watches have caused, before they can overflow the inotify queue. */
 void drain_removal_events(struct filesystem *fs);
 /*
- * If the node has kept the file's content without a watch, watches the file again, and lets the node use that
- * content unless it may have changed.
+ * Watches a file again if the node has kept its content without a watch, and lets the node use that content unless it
+ * may have changed.
  */
 void revalidate_content(struct filesystem *fs, struct inode *inode);
 

@@ -16,8 +16,8 @@ enum {
 	/* How long a command's start may wait for a worker, which could be blocked by its disk. */
 	CHECK_TIMEOUT_MS = 1000,
 	/*
-	 * Opening a file for the test makes it a suspect for the user's other file servers, whose tests do the
-	 * same in return. A file that has had to be reopened this often is dropped from the cache instead.
+	 * The number of reopens after which a file is dropped from the cache instead. Opening a file for the test
+	 * makes it a suspect for the user's other file servers, whose tests do the same in return.
 	 */
 	REOPEN_COUNT_MAX = 32,
 };

@@ -18,7 +18,7 @@
 #include "server/runtime/output.h"
 #include "wire/wire.h"
 
-/* These stand for all fenced commands that have ended, because their requests may arrive at any later time. */
+/* The placeholders for all fenced commands that have ended, whose requests may arrive at any later time. */
 static struct command fenced_commands[] = {
 	[FENCE_KEEPING_FILES] = {.reference_count = 1, .fence = FENCE_KEEPING_FILES, .client_pidfd = -1},
 	[FENCE_CLOSING_FILES] = {.reference_count = 1, .fence = FENCE_CLOSING_FILES, .client_pidfd = -1},

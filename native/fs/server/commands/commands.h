@@ -44,7 +44,10 @@ struct reported_refusals {
  */
 struct command {
 	uint32_t id;
-	/* The command is freed when the agent has ended it, and no task or handle refers to it. */
+	/*
+	 * The number of references. The command is freed when the agent has ended it, and no task or handle refers to
+	 * it.
+	 */
 	atomic_uint reference_count;
 	/* True until the agent ends the command. Never true for ID 0. */
 	atomic_bool is_running;
@@ -85,9 +88,9 @@ struct command {
 	/* The number of its claims, under the lock of access/pid-names.h, and whether it has exceeded their limit. */
 	size_t pid_name_count;
 	atomic_bool has_too_many_pid_names;
-	/* NULL unless the command may have to be rolled back (journal.h). */
+	/* The command's journal (journal.h), or NULL unless the command may have to be rolled back. */
 	struct journal *journal;
-	/* Guarded by the server's lock. */
+	/* The command's pending writes on each filesystem. Guarded by the server's lock. */
 	struct pending_writes *pending_writes;
 };
 
@@ -118,7 +121,7 @@ void disown_handle(struct command_table *commands, struct command **owner);
 /* Prints a line on the user's terminal, if the command is still running. */
 __attribute__((format(printf, 2, 3))) void notify_command(const struct command *command, const char *format,
                                                           ...);
-/* Like notify_command, and also makes dsh exit with a nonzero status. */
+/* Prints a line like notify_command, and also makes dsh exit with a nonzero status. */
 __attribute__((format(printf, 2, 3))) void fail_command(const struct command *command, const char *format,
                                                         ...);
 /*
@@ -128,7 +131,7 @@ __attribute__((format(printf, 2, 3))) void fail_command(const struct command *co
 void fence_command(struct server *server, struct command *command, bool keeps_files);
 /* Returns true once a fenced command has no change in progress, and its files have been released. */
 bool is_fence_complete(const struct command *command);
-/* Returns false if a fence applies to the request. Otherwise no fence is complete until end_change is called. */
+/* Begins a change, so that no fence is complete until end_change. Returns false if a fence applies to the request. */
 bool begin_change(struct server *server, struct command *command, const struct fuse_in_header *header);
 /* Ends what a successful begin_change has begun. */
 void end_change(struct server *server, struct command *command);

@@ -10,9 +10,9 @@
 #include "server/inodes/file-status.h"
 
 enum {
-	/* Enough for about 10,000 names. */
+	/* The memory for one journal's entries, which is enough for about 10,000 names. */
 	JOURNAL_BYTES_MAX = 4 * 1024 * 1024,
-	/* A longer path would not fit into a line for the agent. */
+	/* The longest path of an entry. A longer one would not fit into a line for the agent. */
 	ENTRY_PATH_BYTES_MAX = PATH_MAX - 128,
 };
 

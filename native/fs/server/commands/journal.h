@@ -40,13 +40,13 @@ struct journal {
 	/* The entries, newest first, and the memory that they take. */
 	struct journal_entry *entries;
 	size_t bytes;
-	/* A file that has a backup counts as created by the command. */
+	/* The backups, and the memory that they take. A file that has a backup counts as created by the command. */
 	struct backup *backups;
 	size_t backup_bytes;
 	/* Why the command cannot be rolled back, or NULL. Once this is set, the journal has no entries. */
 	char *obstacle;
 	bool is_reported;
-	/* See report_side_effect. */
+	/* True once the command has done something that no rollback can undo (report_side_effect). */
 	_Atomic bool has_side_effect;
 	/* The command table's `unattributed_change_count` when the command began. */
 	uint64_t unattributed_change_count;

@@ -10,7 +10,7 @@
 
 #include "memory.h"
 
-/* Cookies are normally below this value, because readdir(3) in 32-bit programs rejects large offsets. */
+/* The value below which cookies normally stay, because readdir(3) in 32-bit programs rejects large offsets. */
 static const uint64_t cookie_limit = UINT64_C(1) << 30;
 
 const char *snapshot_name(const struct snapshot *snapshot, const struct snapshot_entry *entry)

@@ -27,7 +27,7 @@ struct snapshot_entry {
 
 /* A directory listing. A zeroed struct is an empty one. */
 struct snapshot {
-	/* Sorted by cookie. */
+	/* The entries, sorted by cookie. */
 	struct snapshot_entry *entries;
 	size_t count;
 	struct buffer names;

@@ -24,9 +24,9 @@ dev_t device_of(const struct statx *status)
 }
 
 /*
- * The birth time is compared because a filesystem may reuse the inode number of a deleted file. The mount ID is
- * compared so that a directory that is mounted twice counts as two inodes: the remote kernel requires each
- * directory to have a single path.
+ * Compares the identities of two files. The birth time is compared because a filesystem may reuse the inode number of
+ * a deleted file. The mount ID is compared so that a directory that is mounted twice counts as two inodes: the remote
+ * kernel requires each directory to have a single path.
  */
 bool is_same_file(const struct statx *one, const struct statx *other)
 {

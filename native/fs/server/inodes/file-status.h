@@ -1,4 +1,4 @@
-/* A file's "status" is its struct statx. Its "attributes" are the same data in FUSE's format. */
+/* Reads and compares the "status" of files: their struct statx. "Attributes" are the same data in FUSE's format. */
 #ifndef DSH_SERVER_FILE_STATUS_H
 #define DSH_SERVER_FILE_STATUS_H
 
@@ -12,7 +12,7 @@
  * Returns 0 or an errno value.
  */
 int stat_file(int directory, const char *name, struct statx *status);
-/* Like stat_file, with additional flags for statx(2). */
+/* Reads a file's status like stat_file, with additional flags for statx(2). */
 int stat_file_with_flags(int directory, const char *name, int flags, struct statx *status);
 /* Returns the device number in `status`. */
 dev_t device_of(const struct statx *status);

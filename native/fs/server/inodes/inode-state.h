@@ -39,7 +39,7 @@ struct inode_watch {
 	int id;
 	/* True if the watch exists only because the file has been listed. It then does not report opens. */
 	bool is_passive;
-	/* Set whenever another process opens the file. */
+	/* True if another process has opened the file since the flag was last cleared. */
 	bool is_opened_by_other;
 	/* True if another process may have the file open for writing. */
 	bool may_have_writer;
@@ -51,11 +51,11 @@ struct inode_watch {
 
 /* The epochs in which the file server itself last caused events (coherence/remote-changes.h). */
 struct inode_epochs {
-	/* The remote node changed the file. */
+	/* The epoch in which the remote node changed the file. */
 	uint64_t remote_change;
-	/* It did more than rename, link or close the file, or set its attributes. */
+	/* The epoch in which it did more than rename, link or close the file, or set its attributes. */
 	uint64_t write;
-	/* The file server opened the file, or closed it after writing. */
+	/* The epochs in which the file server opened the file, and closed it after writing. */
 	uint64_t open;
 	uint64_t close;
 };
@@ -87,7 +87,7 @@ struct inode_access {
 
 /* Who has created the file. */
 struct inode_origin {
-	/* True if the remote node has. */
+	/* True if the remote node has created the file. */
 	bool is_remote;
 	/* True for a regular file that the command with the ID `creator` has created, until it replaces another. */
 	bool is_new;

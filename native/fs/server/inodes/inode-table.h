@@ -20,11 +20,14 @@ struct inode_table {
 	/* The soft limit on dentries, and the number that triggers the next eviction (coherence/eviction.h). */
 	size_t dentry_limit;
 	size_t dentry_threshold;
-	/* Atomic, because other workers take nodeids for the roots of mounts. */
+	/*
+	 * The latest nodeid that has been assigned. Atomic, because other workers take nodeids for the roots of
+	 * mounts.
+	 */
 	_Atomic uint64_t last_nodeid;
 	/* The inodes whose descriptors may be closed when descriptors run short (descriptor-cache.c). */
 	struct lru_list open_inodes;
-	/* Those among them that a remote process may be running, which are closed later. */
+	/* The open inodes that a remote process may be running, which are closed after the others. */
 	struct lru_list open_programs;
 	/* The number of open descriptors that the inodes and their handles hold. */
 	size_t descriptor_count;

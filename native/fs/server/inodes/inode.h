@@ -41,11 +41,11 @@ struct inode {
 	/* The handles through which the file is open for writing (handles.h). */
 	struct handle *handles;
 	/*
-	 * Set if the inode is not a real file, but a placeholder on which the remote node mounts a node-local
-	 * path (mount-points.c).
+	 * The synthetic mount point that the inode stands for, or NULL for a real file. It is a placeholder on which
+	 * the remote node mounts a node-local path (mount-points.c).
 	 */
 	const struct mount_point *mount_point;
-	/* Set if the inode is the root of a mount. Such an inode has no dentry, and is never freed. */
+	/* The mount whose root the inode is, or NULL. Such an inode has no dentry, and is never freed. */
 	const struct mount *mount;
 	/* True for an automounter's directory, in which a lookup may wait for a mount. */
 	bool is_autofs;
@@ -63,9 +63,9 @@ struct inode {
 /* A name in a directory, as of its last lookup. */
 struct dentry {
 	struct inode *directory;
-	/* NULL for a negative dentry: the kernel has cached that the name does not exist. */
+	/* The name's inode, or NULL for a negative dentry: the kernel has cached that the name does not exist. */
 	struct inode *inode;
-	/* Set in place of `inode` if the name leads to another filesystem. */
+	/* The mount that takes the place of `inode` if the name leads to another filesystem, or NULL. */
 	const struct mount *mount;
 	struct dentry *hash_next;
 	/* The neighbors in the inode's `dentries`. */

@@ -44,14 +44,20 @@ static int respond_with_attributes(struct filesystem *fs, struct request *reques
 	return 0;
 }
 
-/* As on NFS, GETATTR and SETATTR flush the file. The remote node may send no FLUSH for the writes so far. */
+/*
+ * Flushes all of an inode's handles, because GETATTR and SETATTR flush the file, as on NFS. The remote node may send
+ * no FLUSH for the writes so far.
+ */
 static void flush_handles(struct filesystem *fs, const struct inode *inode)
 {
 	for (struct handle *each = inode->handles; each != NULL; each = each->next)
 		flush_handle(fs, each);
 }
 
-/* This request takes the place of the fetch that would follow the open, so it pushes the same. */
+/*
+ * Revalidates the content of a file that is about to be opened. This request takes the place of the fetch that would
+ * follow the open, so it pushes the same.
+ */
 static void revalidate_for_open(struct filesystem *fs, const struct request *request)
 {
 	revalidate_content(fs, request->inode);

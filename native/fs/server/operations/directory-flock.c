@@ -23,7 +23,7 @@ struct directory_handle {
 	int descriptor;
 };
 
-/* Returns NULL and sets errno on failure. */
+/* Opens the request's directory for locking, and adds a handle with this ID. Returns NULL and sets errno on failure. */
 static struct directory_handle *add_directory_handle(struct filesystem *fs, struct request *request,
                                                      uint64_t id)
 {

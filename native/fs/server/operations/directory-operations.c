@@ -196,7 +196,7 @@ int do_remove(struct filesystem *fs, struct request *request, const char *name)
 }
 
 /*
- * After a rename, points the dentry for the new name at the moved inode. `inode` is NULL if a local process
+ * Points the dentry for the new name at the moved inode, after a rename. `inode` is NULL if a local process
  * replaced the source file just before the rename. The remote kernel then associates the new name with the
  * wrong inode, so this function invalidates that name instead.
  */

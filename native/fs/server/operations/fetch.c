@@ -32,7 +32,7 @@ enum {
 	/* The byte budget per file in the window. One file may use more than its share. */
 	BYTES_PER_FILE = 16 * 1024,
 	WINDOW_BYTES_MAX = 512 * 1024,
-	/* Neighbors are pushed from this many files on that were read out of order. */
+	/* The number of files that must have been read out of order before neighbors are pushed. */
 	SCATTERED_HITS_MIN = 3,
 	/* The limits on how many neighbors are pushed at once, their size, and the dentries to search for them. */
 	NEIGHBORS_MAX = 64,
@@ -158,7 +158,10 @@ void push_readahead(struct filesystem *fs, const struct inode *inode, uint32_t c
 		            has_content ? PUSH_CONTENT : PUSH_LIKELY_HASHES);
 }
 
-/* The response follows the content in its flow, but a change to the file need not wait for it. */
+/*
+ * Queues the response to a fetch. The response follows the content in its flow, but a change to the file need not
+ * wait for it.
+ */
 static void respond_after_blocks(struct output *output, const struct fuse_in_header *header,
                                  const struct fetch_in *in)
 {

@@ -23,13 +23,16 @@
 #include "server/tree/open-inode.h"
 
 enum {
-	/* A request handles this many blocks per turn, and then lets the worker's other tasks run. */
+	/* The number of blocks that a request handles per turn, before it lets the worker's other tasks run. */
 	TURN_BLOCKS = DATA_BYTES_MAX / BLOCK_BYTES,
 	TABLE_DESCRIPTOR = 4,
 	INOTIFY_DESCRIPTOR = 5,
-	/* The table is a sparse file of at most 12 MiB. */
+	/* The capacity of the table of shared hashes, which is a sparse file of at most 12 MiB. */
 	TABLE_ENTRIES = 128 * 1024,
-	/* Hashing a smaller file costs little more than its watch and its entry. */
+	/*
+	 * The size from which a file's hashes are shared. Hashing a smaller one costs little more than its watch and
+	 * its entry.
+	 */
 	SHARED_BYTES_MIN = 16 * 1024,
 	/* How long to wait for a server that may have been stopped while it holds an entry's lock. */
 	LOCK_TIMEOUT_MS = 200,
@@ -87,7 +90,10 @@ static int read_block(const struct inode *inode, int descriptor, uint64_t index,
 	return 0;
 }
 
-/* Like read_block, but reads nothing if a server has already hashed this version of the block, or is doing so. */
+/*
+ * Hashes a block like read_block, but reads nothing if a server has already hashed this version of the block, or is
+ * doing so.
+ */
 static int hash_once(const struct inode *inode, int descriptor, uint64_t index, void *content, uint8_t *hash,
                      int version)
 {
@@ -115,7 +121,7 @@ static int hash_once(const struct inode *inode, int descriptor, uint64_t index, 
 	return error;
 }
 
-/* `rest` holds the hashes, and has room for a path after them. */
+/* Sends a MESSAGE_HASHES. `rest` holds the hashes, and has room for a path after them. */
 static void send_hashes(struct filesystem *fs, struct inode *inode, const struct file_blocks *blocks,
                         uint8_t *rest)
 {

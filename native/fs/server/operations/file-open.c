@@ -26,7 +26,10 @@
 #include "server/state/output-files.h"
 #include "server/tree/open-inode.h"
 
-/* Eviction frees the descriptor of a handle, so only this keeps a node from exhausting memory. */
+/*
+ * The most handles per filesystem. Eviction frees the descriptor of a handle, so only this limit keeps a node from
+ * exhausting memory.
+ */
 enum { HANDLES_MAX = 1000 * 1000 };
 
 /* Returns the flags with which to open the local file. */
@@ -37,7 +40,10 @@ static int to_local_flags(const struct inode *inode, uint32_t flags)
 	return (int)flags & (O_ACCMODE | O_TRUNC | (is_append_only ? O_APPEND : 0));
 }
 
-/* The command may later copy or archive the substitute, which the file server would not notice. */
+/*
+ * Tells the user if the node sees a substitute for the file's owner or group. The command may later copy or archive
+ * the substitute, which the file server would not notice.
+ */
 static void notify_if_substituted(const struct filesystem *fs, const struct request *request,
                                   const struct inode *inode)
 {

@@ -45,7 +45,10 @@ int do_read(struct filesystem *fs, struct request *request, const struct fuse_re
 	return error;
 }
 
-/* The status is read before the content, so that it differs after any change that the content misses. */
+/*
+ * Checks a file's status for changes, and records that the node will cache its content. The status is read before the
+ * content, so that it differs after any change that the content misses.
+ */
 static void record_status_before_read(struct filesystem *fs, struct inode *inode, int descriptor)
 {
 	struct statx status;
@@ -137,7 +140,10 @@ int do_lseek(struct filesystem *fs, struct request *request, const struct fuse_l
 	return error;
 }
 
-/* Returns false once the agent has as many of the command's paths as a prefetch profile holds. */
+/*
+ * Counts one more used path for a command. Returns false once the agent has as many of the command's paths as a
+ * prefetch profile holds.
+ */
 static bool reserve_used_path(struct server *server, uint32_t command_id)
 {
 	struct command *command = acquire_command(server->commands, command_id);

@@ -12,13 +12,13 @@ int do_read(struct filesystem *fs, struct request *request, const struct fuse_re
  */
 int begin_read(struct filesystem *fs, const struct request *request, uint64_t handle_id);
 /*
- * Like begin_read, for a file that no process has asked for. It fails for a file that is private, is being written,
- * has a failed write or gets no watch.
+ * Begins a read like begin_read, for a file that no process has asked for. It fails for a file that is private, is
+ * being written, has a failed write or gets no watch.
  */
 int begin_speculative_read(struct filesystem *fs, struct inode *inode);
 /* Records that a process of the command with this ID, which may be 0, reads or runs the file. */
 void record_read(struct filesystem *fs, struct inode *inode, uint32_t command);
-/* Like pread(2), but returns less than `length` only at the end of the file. */
+/* Reads like pread(2), but returns less than `length` only at the end of the file. */
 ssize_t read_fully(int descriptor, void *bytes, size_t length, uint64_t offset);
 /* Pushes the file's attributes, which the kernel requests after a read in order to get the new atime. */
 void push_attributes_after_read(struct filesystem *fs, struct inode *inode, int descriptor);

@@ -70,9 +70,9 @@ static int write_through_handle(struct filesystem *fs, const struct request *req
 }
 
 /*
- * There are three kinds of WRITE. One that the remote node has already acknowledged (WRITE_BEHIND_FLAG) gets no
- * response. A write-back from the page cache (FUSE_WRITE_CACHE) gets one, but no program is waiting for it. Only
- * the result of any other write reaches the program.
+ * Performs a WRITE, of which there are three kinds. One that the remote node has already acknowledged
+ * (WRITE_BEHIND_FLAG) gets no response. A write-back from the page cache (FUSE_WRITE_CACHE) gets one, but no program
+ * is waiting for it. Only the result of any other write reaches the program.
  */
 int do_write(struct filesystem *fs, struct request *request, const struct write_args *in)
 {

@@ -32,15 +32,21 @@
 #include "server/tree/open-inode.h"
 
 enum {
-	/* A listing is sent in parts of about this size. */
+	/* The approximate size of the parts in which a listing is sent. */
 	PART_BYTES = 256 * 1024,
 	/* How many names of subdirectories may accompany a requested listing. */
 	SUBTREE_NAMES_MAX = 512,
-	/* Most of what lies below the first two levels, such as /usr/share, is never used. */
+	/*
+	 * The depth from which a listing brings its subdirectories along. Most of what lies below the first two
+	 * levels, such as /usr/share, is never used.
+	 */
 	SUBTREE_DEPTH_MIN = 3,
-	/* A listing is revoked once it has had this many changes more than it has names. */
+	/* How many more changes than names a listing may have before it is revoked. */
 	EXTRA_CHANGES_MAX = 1024,
-	/* By default, an allowance is about 8,000 names, in directories of up to 500. */
+	/*
+	 * The divisors that give a command's allowance, and the largest directory that it covers. By default, an
+	 * allowance is about 8,000 names, in directories of up to 500.
+	 */
 	ALLOWANCES_PER_TABLE = 32,
 	LISTINGS_PER_ALLOWANCE_MIN = 16,
 };
@@ -100,8 +106,9 @@ static void send_subtree(struct filesystem *fs, uint32_t command, struct inode *
 }
 
 /*
- * Once speculative listings have stopped, each command still has an allowance for small directories. Otherwise a data
- * set would make the commands that follow it look up every header and module on its own.
+ * Sends the listing that the node has asked for, if the limits permit it. Once speculative listings have stopped,
+ * each command still has an allowance for small directories. Otherwise a data set would make the commands that follow
+ * it look up every header and module on its own.
  */
 static bool send_requested_listing(struct filesystem *fs, const struct request *request,
                                    const struct list_in *in)

@@ -5,7 +5,10 @@
 #include "request.h"
 #include "wire/wire.h"
 
-/* A listing ahead is speculative (count_listable_names). A sparse listing has only the names of regular files. */
+/*
+ * Why and how fully a directory is listed. A listing ahead is speculative (count_listable_names). A sparse listing
+ * has only the names of regular files.
+ */
 enum listing_kind { LIST_ON_DEMAND, LIST_AHEAD, LIST_AHEAD_SPARSELY };
 
 /* Returns true if the node holds the directory's listing for the mount of the current request. */

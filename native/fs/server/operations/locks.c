@@ -260,7 +260,7 @@ static void remove_waiter(struct lock_waiter **pprev)
 	free(waiter);
 }
 
-/* Like try_lock, but fails the request if its command has been fenced in the meantime. */
+/* Attempts a lock request again, like try_lock, but fails it if its command has been fenced in the meantime. */
 static bool retry_lock(struct filesystem *fs, struct lock_waiter *waiter)
 {
 	if (!begin_change(fs->server, waiter->command, &waiter->header)) {

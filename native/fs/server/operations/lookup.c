@@ -159,7 +159,10 @@ static void respond_with_mount(struct filesystem *fs, struct inode *directory, c
 	                               .entry_valid = directory->watch.id >= 0 ? FOREVER_SECONDS : 0};
 }
 
-/* Each kernel has its own pipe behind a FIFO, so the node cannot reach whoever has created such a one. */
+/*
+ * Returns true for a FIFO that the node has not created. Each kernel has its own pipe behind a FIFO, so the node
+ * cannot reach whoever has created it.
+ */
 static bool is_foreign_fifo(const struct filesystem *fs, const struct statx *status)
 {
 	return S_ISFIFO(status->stx_mode) && !is_created_remotely(fs, status);

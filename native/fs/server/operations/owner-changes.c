@@ -34,7 +34,7 @@ mode_t apply_umask(const struct inode *directory, mode_t mode, mode_t mask)
 	                                                                             : mode & ~(mask & 0777);
 }
 
-/* Returns 0 or an errno value. */
+/* Changes a file's owner and group, without following a symlink. Returns 0 or an errno value. */
 static int change_owner(int descriptor, const char *name, uid_t user, gid_t group)
 {
 	return fchownat(descriptor, name, user, group, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW) < 0 ? errno : 0;
@@ -154,7 +154,10 @@ static struct ownership get_ownership(const struct inode *inode)
 	                          inode->access.shown_mode};
 }
 
-/* Only the root user can keep the owner as well. */
+/*
+ * Gives a new file the group and the owner's permissions of the file that it replaces. Only the root user can keep
+ * the owner as well.
+ */
 static void inherit_ownership(struct filesystem *fs, const struct request *request, struct inode *inode,
                               struct ownership old)
 {

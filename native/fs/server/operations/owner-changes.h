@@ -21,7 +21,10 @@ struct vacated_name {
 	struct ownership ownership;
 };
 
-/* A replacement follows at once, so this only has to exceed the number of concurrent editors. */
+/*
+ * The number of vacated names to remember. A replacement follows at once, so this only has to exceed the number of
+ * concurrent editors.
+ */
 enum { VACATED_NAMES_MAX = 128 };
 
 /* A filesystem's latest vacated names. `count` includes those that have been overwritten. */
@@ -33,9 +36,9 @@ struct vacated_names {
 /* Returns the mode for a new file in the open `directory`. A default ACL takes the place of the umask. */
 mode_t apply_umask(const struct inode *directory, mode_t mode, mode_t mask);
 /*
- * If the file server runs as the root user, gives a new file to the user who owns the requesting remote
- * process. That user need not be root, because root's commands may switch users. `name` is the new file's name
- * in the directory `descriptor`, or is empty if `descriptor` refers to the file itself.
+ * Gives a new file to the user who owns the requesting remote process, if the file server runs as the root user. That
+ * user need not be root, because root's commands may switch users. `name` is the new file's name in the directory
+ * `descriptor`, or is empty if `descriptor` refers to the file itself.
  */
 void chown_to_creator(struct filesystem *fs, const struct request *request, int descriptor, const char *name);
 /* Performs the chown(2) of a SETATTR, if any, but never stores a substitute ID. Returns 0 or an errno value. */
@@ -51,7 +54,7 @@ void notify_about_ownership(const struct request *request, const struct inode *i
  */
 void clear_setid_bits(struct filesystem *fs, const struct request *request);
 /*
- * If `inode` is a new file, gives it the group of the file whose name in `directory` it has just taken. `replaced`
+ * Gives `inode`, if it is a new file, the group of the file whose name in `directory` it has just taken. `replaced`
  * is the file that it was renamed over, or NULL.
  */
 void keep_replaced_group(struct filesystem *fs, const struct request *request, struct inode *inode,

@@ -17,13 +17,17 @@
 #include "server/tree/open-inode.h"
 
 enum {
-	/* The worker serves requests between slices of this many paths. */
+	/* The number of paths in a slice. The worker serves requests between slices. */
 	SLICE_PATHS = 64,
-	/* Hashing reads the local disk, so a prediction that is wrong must not cost more than this. */
+	/*
+	 * The limit on the total size of prefetched files. Hashing reads the local disk, so a wrong prediction must
+	 * not cost more than this.
+	 */
 	BUDGET_BYTES = 512 * 1024 * 1024,
 	/*
-	 * Files up to this size do not count, so that a few large libraries cannot crowd out hundreds of modules,
-	 * each of which saves a round trip. The number of paths in a profile bounds them.
+	 * The size up to which a file does not count against the budget, so that a few large libraries cannot crowd
+	 * out hundreds of modules, each of which saves a round trip. The number of paths in a profile bounds such
+	 * files.
 	 */
 	SMALL_FILE_BYTES_MAX = 2 * BLOCK_BYTES,
 };
@@ -34,7 +38,7 @@ struct prefetch_item {
 	uint64_t root;
 	uint32_t size;
 	bool is_system_mount;
-	/* Starts with a slash. */
+	/* The path to prefetch, which starts with a slash. */
 	char path[PATH_MAX];
 };
 

@@ -17,7 +17,10 @@
 #include "server/tree/mount-points.h"
 #include "server/tree/open-inode.h"
 
-/* Unlike other synthetic entries, links are listed, because programs search for a GPU driver with patterns. */
+/*
+ * Adds a directory's synthetic links to its snapshot. Unlike other synthetic entries, links are listed, because
+ * programs search for a GPU driver with patterns.
+ */
 static void add_synthetic_links(struct filesystem *fs, const struct inode *directory,
                                 struct snapshot *snapshot)
 {

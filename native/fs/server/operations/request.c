@@ -19,7 +19,7 @@
 #include "server/tree/mount-points.h"
 #include "server/tree/open-inode.h"
 
-/* The limit on these threads per filesystem. Further calls run in the worker itself. */
+/* The limit on the threads of offload_call per filesystem. Further calls run in the worker itself. */
 enum { OFFLOADS_MAX = 64 };
 
 struct offload {
@@ -31,8 +31,8 @@ struct offload {
 };
 
 /*
- * NFS and other filesystems let kernel-internal codes escape. The remote kernel would reject such a response, and
- * its process would wait forever.
+ * Replaces the kernel-internal error codes that NFS and other filesystems let escape. The remote kernel would reject
+ * such a response, and its process would wait forever.
  */
 static int to_fuse_error(int error)
 {

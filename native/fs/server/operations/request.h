@@ -10,7 +10,7 @@
 
 /* The context of a request in progress, with the buffer for its response. */
 struct request {
-	/* Posting this task runs the handler again. */
+	/* The task that runs the handler again when it is posted. */
 	struct task task;
 	/* The command that made the request. */
 	struct command *command;

@@ -22,7 +22,7 @@
 _Static_assert(XATTR_SIZE_MAX <= DATA_BYTES_MAX && XATTR_LIST_MAX <= DATA_BYTES_MAX,
                "a response holds any xattr");
 
-/* An ACL with only the three base entries says no more than a mode. */
+/* The sizes of an ACL's parts, and of an ACL with only the three base entries, which says no more than a mode. */
 enum { ACL_HEADER_BYTES = 4, ACL_ENTRY_BYTES = 8, BASE_ACL_BYTES = ACL_HEADER_BYTES + 3 * ACL_ENTRY_BYTES };
 
 /* Opens the inode, if the attribute is exported. Returns 0 or an errno value. */

@@ -16,7 +16,7 @@
 #include "memory.h"
 
 enum {
-	/* The remote kernel reads an ACL into one page. */
+	/* The most entries in an ACL, because the remote kernel reads it into one page. */
 	ENTRIES_MAX = 511,
 	MARKERS_MIN = 2,
 };

@@ -52,7 +52,10 @@ static const char *read_string(struct reader *reader)
 	return text != NULL ? text : "";
 }
 
-/* The export policy checks one step at a time, so a name must not be able to leave its directory. */
+/*
+ * Reads a single path component. The export policy checks one step at a time, so a name must not be able to leave its
+ * directory.
+ */
 static const char *read_name(struct reader *reader)
 {
 	const char *name = read_string(reader);

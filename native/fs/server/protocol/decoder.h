@@ -8,21 +8,24 @@
 #include "wire/block-diff.h"
 #include "wire/wire.h"
 
-/* MKNOD, MKDIR, CREATE and TMPFILE. `mode` includes the file type. Only the last two have open(2) `flags`. */
+/*
+ * The arguments of MKNOD, MKDIR, CREATE and TMPFILE. `mode` includes the file type. Only the last two have open(2)
+ * `flags`.
+ */
 struct create_args {
 	uint32_t mode;
 	uint32_t umask;
 	uint32_t flags;
 };
 
-/* RENAME and RENAME2. `new_name` is a single path component, and `flags` are those of renameat2(2). */
+/* The arguments of RENAME and RENAME2. `new_name` is a single path component, and `flags` are those of renameat2(2). */
 struct rename_args {
 	uint64_t new_directory;
 	const char *new_name;
 	uint32_t flags;
 };
 
-/* WRITE. */
+/* The arguments of WRITE. */
 struct write_args {
 	uint64_t handle;
 	uint64_t offset;
@@ -37,17 +40,17 @@ struct write_args {
 	const struct block_diff *diffs;
 };
 
-/* GETXATTR, LISTXATTR, SETXATTR and REMOVEXATTR. */
+/* The arguments of GETXATTR, LISTXATTR, SETXATTR and REMOVEXATTR. */
 struct xattr_args {
 	const char *name;
-	/* NULL except in SETXATTR. */
+	/* The new value in SETXATTR, and otherwise NULL. */
 	const uint8_t *value;
 	/* The size of `value`, at most XATTR_SIZE_MAX, or else that of the reader's buffer. */
 	uint32_t size;
 	uint32_t flags;
 };
 
-/* BATCH_FORGET. */
+/* The arguments of BATCH_FORGET. */
 struct forget_args {
 	const struct fuse_forget_one *entries;
 	size_t count;
@@ -61,13 +64,13 @@ struct process_lineage {
 
 /* The properties of a request that decide how it is ordered, fenced and journaled. */
 enum request_trait {
-	/* It changes a file or a name. */
+	/* A request that changes a file or a name. */
 	REQUEST_CHANGES = 1 << 0,
-	/* It closes a file or a directory. */
+	/* A request that closes a file or a directory. */
 	REQUEST_CLOSES = 1 << 1,
-	/* It neither changes a file nor takes a lock. */
+	/* A request that neither changes a file nor takes a lock. */
 	REQUEST_HARMLESS = 1 << 2,
-	/* It is a WRITE with `is_acknowledged`, or with `is_write_back`. */
+	/* A WRITE with `is_acknowledged`, and one with `is_write_back`. */
 	REQUEST_WRITE_BEHIND = 1 << 3,
 	REQUEST_WRITE_BACK = 1 << 4,
 };
@@ -81,7 +84,7 @@ struct decoded_request {
 	int error;
 	/* The directory entry that the request addresses, or NULL. It is a single component other than `.` and `..`. */
 	const char *name;
-	/* Empty unless the request changes an inode with HINT_TEMPORARY. */
+	/* The process and its ancestors. Empty unless the request changes an inode with HINT_TEMPORARY. */
 	struct process_lineage lineage;
 	/* The arguments, selected by the opcode. */
 	union {
@@ -95,7 +98,7 @@ struct decoded_request {
 		struct fuse_link_in link;
 		struct rename_args rename;
 		struct fuse_open_in open;
-		/* READ, READDIR and READDIRPLUS, of at most DATA_BYTES_MAX. */
+		/* The arguments of READ, READDIR and READDIRPLUS, which read at most DATA_BYTES_MAX. */
 		struct fuse_read_in read;
 		struct write_args write;
 		struct fuse_lseek_in lseek;
@@ -104,12 +107,12 @@ struct decoded_request {
 		struct fuse_flush_in flush;
 		struct fuse_release_in release;
 		struct xattr_args xattr;
-		/* Its type is F_RDLCK, F_WRLCK or F_UNLCK. */
+		/* A lock request, whose type is F_RDLCK, F_WRLCK or F_UNLCK. */
 		struct fuse_lk_in lock;
-		/* Its command is one of those in wire.h. */
+		/* The arguments of IOCTL, whose command is one of those in wire.h. */
 		struct fuse_ioctl_in ioctl;
 		struct list_in list;
-		/* Its counts are at most FETCH_BLOCKS_MAX. */
+		/* The arguments of OPCODE_FETCH, whose counts are at most FETCH_BLOCKS_MAX. */
 		struct fetch_in fetch;
 	};
 };

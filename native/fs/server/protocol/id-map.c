@@ -5,7 +5,7 @@
 
 #include "memory.h"
 
-/* Once all other substitutes are assigned, further IDs share the last one, which cannot be translated back. */
+/* The last substitute, which further IDs share once all others are assigned. It cannot be translated back. */
 enum { SHARED_SUBSTITUTE = SUBSTITUTE_ID_COUNT - 1 };
 
 void id_map_init(struct id_map *ids, uint32_t mapped_id_count)

@@ -12,7 +12,7 @@
 #include "map.h"
 #include "wire/wire.h"
 
-/* User IDs and group IDs are mapped separately. */
+/* The two kinds of ID, which are mapped separately. */
 enum id_kind { USER_ID, GROUP_ID };
 
 /* The substitutes that have been assigned to unmapped IDs of one kind. They last as long as the mount. */
@@ -25,7 +25,7 @@ struct substitutes {
 
 /* The local user's IDs, and what the remote user namespace maps. */
 struct id_map {
-	/* As in struct hello. */
+	/* Which IDs the remote user namespace maps, as in struct hello. */
 	uint32_t mapped_id_count;
 	/* The local user's UID and GID, indexed by enum id_kind, and supplementary groups. */
 	uint32_t own_ids[2];

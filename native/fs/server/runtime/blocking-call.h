@@ -21,9 +21,9 @@ struct blocking_call {
 #define BLOCKING_CALL(fs, call) \
 	(begin_blocking_call(fs->blocking_call), end_blocking_call(fs->blocking_call, call))
 
-/* The first half of BLOCKING_CALL. */
+/* Marks the start of a BLOCKING_CALL, from which on a stand-in may act for the worker. */
 void begin_blocking_call(struct blocking_call *blocking_call);
-/* The second half of BLOCKING_CALL. Returns `result` and preserves errno. */
+/* Ends a BLOCKING_CALL, after waiting for any stand-in. Returns `result` and preserves errno. */
 int end_blocking_call(struct blocking_call *blocking_call, int result);
 
 #endif

@@ -11,7 +11,7 @@
 
 /* Finds the socket channel, if the agent has provided one. Call it before starting any other program. */
 void bound_sockets_init(void);
-/* Like mknodat(2), for a socket file that `command` creates. */
+/* Creates a socket file for `command`, like mknodat(2). */
 int make_socket_file(int directory, const char *name, mode_t mode, uint32_t command);
 
 #endif

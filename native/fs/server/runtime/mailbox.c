@@ -11,13 +11,13 @@
 #include "output.h"
 
 enum {
-	/* A worker that has been idle for this long exits, because a node may see hundreds of mounts. */
+	/* How long a worker may be idle before it exits, because a node may see hundreds of mounts. */
 	IDLE_MS = 30 * 1000,
 	/* How long to retry starting a worker. Other programs may briefly use up the limit on processes. */
 	START_TIMEOUT_MS = 60 * 1000,
-	/* A worker counts as blocked once a single task has taken this long. */
+	/* How long a single task may take before its worker counts as blocked. */
 	BLOCKED_MS = 1000,
-	/* musl's default of 128 KiB is too small for recursion over a directory tree. */
+	/* The size of a thread's stack. musl's default of 128 KiB is too small for recursion over a directory tree. */
 	STACK_BYTES = 4 * 1024 * 1024,
 };
 

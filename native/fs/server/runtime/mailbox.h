@@ -40,7 +40,7 @@ struct mailbox {
 
 /* Initializes a zeroed mailbox. */
 void init_mailbox(struct mailbox *mailbox, void *(*run_worker)(void *fs));
-/* Like post_task, for a caller that holds the server's lock. */
+/* Appends a task like post_task, for a caller that holds the server's lock. */
 void append_task(struct filesystem *fs, struct task *task);
 /* Appends a task to the filesystem's queue. Any thread may call this function. */
 void post_task(struct filesystem *fs, struct task *task);

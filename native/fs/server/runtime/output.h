@@ -8,9 +8,9 @@
 /* The connection to the remote node. A thread that holds its lock takes no other. */
 struct output {
 	pthread_mutex_t lock;
-	/* Only the main thread receives, and it needs no lock for that. */
+	/* The buffered connection. Only the main thread receives, and it needs no lock for that. */
 	struct wire wire;
-	/* Signaled when the send queue is no longer congested. */
+	/* The condition that is signaled when the send queue is no longer congested. */
 	pthread_cond_t can_send;
 	/* The number of invalidations sent. */
 	_Atomic uint64_t invalidation_count;
@@ -21,9 +21,9 @@ void send_message(struct output *output, enum message_type type, const void *hea
                   const void *rest, size_t rest_length);
 /* Queues a MESSAGE_CONTROL (wire.h). */
 void send_control(struct output *output, uint32_t id, const char *text);
-/* Like send_message, for a message that is repeated anyway. Drops it while the send queue is congested. */
+/* Queues a message that is repeated anyway, or drops it while the send queue is congested. */
 void send_unless_congested(struct output *output, enum message_type type, const void *body, size_t length);
-/* Like send_message, for a message with a file's content. Later messages may overtake it (fair-queue.h). */
+/* Queues a message with a file's content. Later messages may overtake it (fair-queue.h). */
 void send_content(struct output *output, struct message_label label, const void *header, size_t header_length,
                   const void *content, size_t length);
 /* Returns the total size of the messages that the calling thread has queued. Used to charge them to a command. */
@@ -41,7 +41,10 @@ bool flush_worker_messages(struct server *server, const atomic_bool *is_interrup
 void interrupt_flushes(struct output *output);
 /* Returns true if flush_messages has something to write. */
 bool has_queued_messages(struct output *output);
-/* Like send_to_agent with the ID 0, for an event that can wait until the next response is flushed. */
+/*
+ * Queues an event for the agent, like send_to_agent with the ID 0, but lets it wait until the next response is
+ * flushed.
+ */
 void queue_agent_event(const char *kind, uint32_t command, const char *text);
 /*
  * Writes a line to the agent, as control.c describes. Masks control characters, for the user's terminal. A line with

@@ -53,7 +53,7 @@ static void apply_landlock(void)
 #define ARCHITECTURE AUDIT_ARCH_AARCH64
 #endif
 
-/* The list covers the variants that different C libraries and the sanitizers use. */
+/* The allowed system calls, including the variants that different C libraries and the sanitizers use. */
 /* clang-format off */
 static const uint32_t allowed_calls[] = {
 	/* Descriptors. */
@@ -165,7 +165,7 @@ static void apply_seccomp(void)
 
 #else
 
-/* There is no list of system calls for other architectures. */
+/* Does nothing, because there is no list of system calls for other architectures. */
 static void apply_seccomp(void)
 {
 }

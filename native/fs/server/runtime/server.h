@@ -27,7 +27,10 @@ struct server {
 	/* The number of filesystems that have been used, and the total size of their unfinished tasks. */
 	atomic_uint worker_count;
 	atomic_size_t backlog_bytes;
-	/* Guards the mailboxes, and whatever must change together with them. It is never held during a blocking call. */
+	/*
+	 * The lock for the mailboxes, and whatever must change together with them. It is never held during a blocking
+	 * call.
+	 */
 	pthread_mutex_t lock;
 	/* The filesystems, ordered by number. The list only grows, so reading it needs no lock. */
 	struct filesystem *_Atomic filesystems;

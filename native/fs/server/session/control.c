@@ -63,7 +63,7 @@ struct barrier {
 	uint64_t sequence;
 	struct command *command;
 	int64_t deadline_ms;
-	/* For BARRIER_CHANGES, the MESSAGE_CONTROL to send afterward (wire.h). */
+	/* The MESSAGE_CONTROL to send after a BARRIER_CHANGES (wire.h). */
 	char text[];
 };
 

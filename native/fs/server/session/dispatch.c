@@ -39,7 +39,10 @@ static bool is_optional_cache(const struct request *request, const char *path)
 	return *pattern != NULL && request->header->opcode != FUSE_RMDIR;
 }
 
-/* The request's inode is the file itself, or the directory of the name that would change. */
+/*
+ * Returns true if the local user could make this access directly. The request's inode is the file itself, or the
+ * directory of the name that would change.
+ */
 static bool is_permitted_locally(const struct request *request, bool is_read)
 {
 	uint32_t opcode = request->header->opcode;
@@ -60,7 +63,10 @@ static void stop_command(struct server *server, struct command *command, const c
 	fence_command(server, command, false);
 }
 
-/* The system mount has no handles, so a write-back of mapped pages could come from any command. */
+/*
+ * Stops every command because a change to `path` has been refused. The system mount has no handles, so a write-back
+ * of mapped pages could come from any command.
+ */
 static void stop_all_commands(struct server *server, const char *path)
 {
 	struct buffer ids = {0};
@@ -139,7 +145,7 @@ static int refuse_write(struct filesystem *fs, struct request *request, const st
 	return 0;
 }
 
-/* Nothing changes through the system mount, even in a working directory. */
+/* Fails a change with EROFS, because nothing changes through the system mount, even in a working directory. */
 static int refuse_system_change(struct filesystem *fs, struct request *request)
 {
 	if (request->header->opcode == FUSE_WRITE)

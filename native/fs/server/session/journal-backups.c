@@ -13,7 +13,10 @@
 #include "server/runtime/blocking-call.h"
 #include "server/tree/open-inode.h"
 
-/* A new file with the same content, mode, group and mtime must be able to stand for the original. */
+/*
+ * Returns true if a backup could restore the file. A new file with the same content, mode, group and mtime must be
+ * able to stand for the original.
+ */
 static bool is_restorable(const struct statx *status)
 {
 	return (status->stx_mode & ~0777) == S_IFREG && status->stx_nlink == 1 &&

@@ -98,7 +98,10 @@ static bool inspect_operand(struct filesystem *fs, struct operand *operand)
 	return true;
 }
 
-/* A file without a name disappears with the command, so changing it needs no rollback. */
+/*
+ * Checks that the command has created the operand. A file without a name disappears with the command, so changing it
+ * needs no rollback.
+ */
 static void expect_own_operand(struct journal *journal, const struct operand *operand)
 {
 	if (operand->before.stx_nlink > 0)
@@ -203,7 +206,10 @@ static struct inode *open_linked_file(struct filesystem *fs, const struct operan
 	return inode != NULL && open_inode(fs, inode) == 0 ? inode : NULL;
 }
 
-/* A file that is only written to gets no backup, because it is often a log that other commands append to. */
+/*
+ * Reads a backup of an operand that the request may truncate, remove or replace. A file that is only written to gets
+ * no backup, because it is often a log that other commands append to.
+ */
 static void back_up_operand(struct filesystem *fs, uint32_t opcode, struct journal *journal,
                             struct operand *operand)
 {
@@ -212,7 +218,10 @@ static void back_up_operand(struct filesystem *fs, uint32_t opcode, struct journ
 		operand->backup = read_backup(fs, journal, &operand->before, operand->path);
 }
 
-/* The agent rewrites a file that has a backup, so only a change that the export policy has permitted may add one. */
+/*
+ * Adds a backup to the journal if its request has succeeded, and frees it otherwise. The agent rewrites a file that
+ * has a backup, so only a change that the export policy has permitted may add one.
+ */
 static void settle_backup(struct journal *journal, struct backup *backup, int error)
 {
 	if (backup == NULL || error != 0) {
@@ -254,7 +263,10 @@ static int observe_change(struct filesystem *fs, struct request *request, struct
 	return error;
 }
 
-/* The kernel writes mapped pages back through any handle of the file, so they may be another command's. */
+/*
+ * Rules out a rollback for the other commands that may have the file mapped. The kernel writes mapped pages back
+ * through any handle of the file, so they may be another command's.
+ */
 static void blame_other_mappers(const struct request *request)
 {
 	for (const struct handle *each = request->inode->handles; each != NULL; each = each->next) {

@@ -5,7 +5,7 @@
 #include "server/operations/request.h"
 #include "server/protocol/decoder.h"
 
-/* Like run_handler, and records the changes in the journal of the request's command, if that has one. */
+/* Runs a request's handler, and records the changes in the journal of the request's command, if that has one. */
 int run_with_journal(struct filesystem *fs, struct request *request, struct decoded_request *in);
 
 #endif

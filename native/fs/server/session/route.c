@@ -1,5 +1,5 @@
 /*
- * The main thread routes each request to the worker whose filesystem contains the request's inode.
+ * Routes each request, on the main thread, to the worker whose filesystem contains the request's inode.
  *
  * A command's requests stay in order across filesystems. The remote node acknowledges writes early, so a program
  * may proceed to unlock, rename or remove a file on one filesystem while its data still waits for another. Such a
@@ -34,12 +34,12 @@ struct forget_batch {
 
 /* A request, from its arrival to its response. */
 struct queued_request {
-	/* It starts with the task. */
+	/* The handler's context, which starts with the task. */
 	struct request context;
 	struct decoded_request decoded;
-	/* Its position among all requests from the remote node, starting at 1. */
+	/* The position among all requests from the remote node, starting at 1. */
 	uint64_t sequence;
-	/* Its filesystem, and where it counts as a pending write. */
+	/* The request's filesystem, and where it counts as a pending write. */
 	struct filesystem *destination;
 	struct pending_writes *counted_in;
 	/* The message, to which `decoded` refers. */
@@ -64,7 +64,7 @@ static struct pending_writes *get_pending_writes(struct command *command, struct
 	return *link;
 }
 
-/* The caller must hold the server's lock. */
+/* Records that an acknowledged write has left its queue. The caller must hold the server's lock. */
 static void complete_pending_write(struct server *server, const struct queued_request *request)
 {
 	struct pending_writes *writes = request->counted_in;

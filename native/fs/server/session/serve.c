@@ -46,30 +46,33 @@
 
 enum {
 	/*
-	 * No more requests are read while the workers' queues hold this much. The remote node limits its
-	 * unconfirmed writes to far less (node/writes/write-behind.c), so only a faulty node gets here.
+	 * The size of the workers' queues at which no more requests are read. The remote node limits its unconfirmed
+	 * writes to far less (node/writes/write-behind.c), so only a faulty node gets here.
 	 */
 	BACKLOG_BYTES_MAX = 512 * 1024 * 1024,
 	/*
-	 * inotify events are batched for this long, because local programs change many files at once and each
-	 * change would otherwise wake the file server. Workers read pending events before each request anyway.
+	 * How long inotify events are batched, because local programs change many files at once and each change would
+	 * otherwise wake the file server. Workers read pending events before each request anyway.
 	 */
 	EVENT_BATCH_MS = 2,
 	PERIODIC_WORK_MS = 1000,
-	/* While no process uses the mount, the only work is to give up watches and deleted files. */
+	/*
+	 * The interval of periodic work while no process uses the mount. The only work is then to give up watches and
+	 * deleted files.
+	 */
 	IDLE_PERIODIC_WORK_MS = 5 * 1000,
 	/* How long the exit may wait for fences. */
 	EXIT_TIMEOUT_MS = 1000,
 };
 
-/* For locks that are held only briefly, so that spinning is cheaper than sleeping. */
+/* The initializer for locks that are held only briefly, so that spinning is cheaper than sleeping. */
 #ifdef __GLIBC__
 #define BRIEF_LOCK PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP
 #else
 #define BRIEF_LOCK PTHREAD_MUTEX_INITIALIZER
 #endif
 
-/* Static, because workers use it until the process has exited. */
+/* The state that all threads share. It is static, because workers use it until the process has exited. */
 static struct server shared_state = {
 	.lock = BRIEF_LOCK,
 	.create_filesystem = create_filesystem,

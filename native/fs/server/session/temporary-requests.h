@@ -5,7 +5,7 @@
 #include "server/operations/request.h"
 #include "server/protocol/decoder.h"
 
-/* Like run_with_journal, but first claims the PID names in the request's paths. Returns EBUSY if one is taken. */
+/* Claims the PID names in the request's paths, and then calls run_with_journal. Returns EBUSY if one is taken. */
 int run_with_claims(struct filesystem *fs, struct request *request, struct decoded_request *in);
 
 #endif

@@ -36,7 +36,10 @@ static void release_fenced_files(struct filesystem *fs)
 	wake_main_thread(fs->server);
 }
 
-/* During an outage, the send queue may stay congested for hours. A fence cannot wait for that. */
+/*
+ * Flushes the worker's messages, and meanwhile releases the files of fenced commands. During an outage, the send
+ * queue may stay congested for hours, and a fence cannot wait for that.
+ */
 static void flush_and_fence(struct filesystem *fs)
 {
 	do

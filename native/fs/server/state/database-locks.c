@@ -21,9 +21,12 @@
 #include "server/tree/descriptor-cache.h"
 
 enum {
-	/* Shorter waits get no message. */
+	/* How long a wait must last to get a message. */
 	NOTICE_DELAY_MS = 1000,
-	/* The wait is bounded, because the other machine may itself be waiting for this command. */
+	/*
+	 * The longest wait for a database. It is bounded, because the other machine may itself be waiting for this
+	 * command.
+	 */
 	WAIT_SECONDS_MAX = 30,
 };
 
@@ -86,7 +89,10 @@ static int test_byte(int descriptor, off_t byte)
 	return range.l_type == F_UNLCK ? 0 : EBUSY;
 }
 
-/* The previous machine's changes to the mapped file caused no events, and neither did any on NFS. */
+/*
+ * Invalidates a database's mapped file, and the unwatched files beside it. The previous machine's changes to the
+ * mapped file caused no events, and neither did any on NFS.
+ */
 static void invalidate_database(struct filesystem *fs, struct inode *inode)
 {
 	invalidate_inode(fs, inode);

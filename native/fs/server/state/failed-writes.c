@@ -22,7 +22,7 @@
 #include "write-credit.h"
 
 enum {
-	/* Bounds the records of processes that belong to no running command, which no exit ever discards. */
+	/* The limit on the records of processes that belong to no running command, which no exit ever discards. */
 	BACKGROUND_RECORDS_MAX = 10 * 1000,
 	/* The number of files that are named when a command exits. */
 	NAMED_FILES_MAX = 3,
@@ -32,7 +32,7 @@ enum {
 struct failed_write {
 	/* The next record for the same inode number. */
 	struct failed_write *next;
-	/* Identifies the file, whose inode the remote kernel may forget. */
+	/* The status that identifies the file, whose inode the remote kernel may forget. */
 	struct statx status;
 	struct command *command;
 	/* The handle through which the writes were made, or 0 if there were several. */

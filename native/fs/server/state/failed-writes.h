@@ -16,7 +16,7 @@ struct byte_range {
 	uint64_t end;
 };
 
-/* Stands for a failure that could concern any part of a file. */
+/* The range of a failure that could concern any part of a file. */
 #define WHOLE_FILE ((struct byte_range){0, UINT64_MAX})
 
 /*

@@ -124,7 +124,10 @@ void evict_handles(struct filesystem *fs)
 		continue;
 }
 
-/* The handle itself remains, because a process that has daemonized may use it, which reopens the file. */
+/*
+ * Takes a handle away from its fenced command, and closes the file unless the fence keeps it. The handle itself
+ * remains, because a process that has daemonized may use it, which reopens the file.
+ */
 static void release_handle(struct filesystem *fs, struct handle *handle)
 {
 	report_open_file(fs, handle);

@@ -4,7 +4,7 @@
 #include "server/cache/invalidation.h"
 #include "server/inodes/file-status.h"
 
-/* More than the output that can be on its way when the file is opened. */
+/* The slack in the limit on a file's growth. It exceeds the output that can be on its way when the file is opened. */
 enum { GROWTH_SLACK_BYTES = 2 * 1024 * 1024 };
 
 static struct output_file *find_output_file(struct command *command, const struct statx *status)

@@ -120,7 +120,10 @@ static bool store_through_mapping(const struct write_back *back)
 	return is_stored;
 }
 
-/* The slow way, which works without a mapping and tells why a store fails. Returns 0 or an errno value. */
+/*
+ * Stores the changed bytes with pwrite(2), which is slow, but works without a mapping and tells why a store fails.
+ * Returns 0 or an errno value.
+ */
 static int store_through_writes(const struct write_back *back)
 {
 	struct stat status;

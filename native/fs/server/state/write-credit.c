@@ -7,13 +7,13 @@
 #include "server/runtime/output.h"
 
 enum {
-	/* Enough to fill a fast link with a long round trip. */
+	/* The largest credit, which is enough to fill a fast link with a long round trip. */
 	CREDIT_BYTES_MAX = 8 * 1024 * 1024,
-	/* Below this, the disk counts as full. */
+	/* The smallest credit. Below this, the disk counts as full. */
 	CREDIT_BYTES_MIN = 256 * 1024,
-	/* One handle gets this fraction of the free space, because others may be writing too. */
+	/* The divisor of the free space that gives one handle's credit, because others may be writing too. */
 	CREDIT_DIVISOR = 16,
-	/* After a failure that the free space did not predict, such as EDQUOT, writes wait for this long. */
+	/* How long writes get no credit after a failure that the free space did not predict, such as EDQUOT. */
 	CREDIT_SUSPENSION_MS = 10 * 1000,
 };
 

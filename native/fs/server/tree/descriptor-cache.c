@@ -26,11 +26,14 @@
  */
 enum { DESCRIPTORS_RESERVED = 24 };
 /*
- * This many of the most recently used inodes are never closed, because one request may use all of them at once. A
+ * The number of most recently used inodes that are never closed, because one request may use all of them at once. A
  * rename uses four, and reopening each of them also uses an ancestor.
  */
 enum { PINNED_INODES = 8 };
-/* The listings of the usual system directories need several thousand. */
+/*
+ * The size to which the descriptor table is grown in advance. The listings of the usual system directories need
+ * several thousand.
+ */
 enum { EXPECTED_DESCRIPTORS = 16384 };
 
 int raise_descriptor_limit(void)

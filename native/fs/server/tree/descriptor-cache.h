@@ -5,7 +5,7 @@
 #include "server/inodes/inode.h"
 #include "server/runtime/filesystem.h"
 
-/* Stands for the agent among the users of a filesystem. No command has this ID. */
+/* The ID that stands for the agent among the users of a filesystem. No command has it. */
 #define DISK_HOLDER_ID UINT32_MAX
 
 /* What the caches of all workers go by. It is constant once requests arrive. */
@@ -23,11 +23,11 @@ struct descriptor_cache {
 	unsigned offload_count;
 	/* The IDs of the running commands that have used the filesystem. Only the main thread accesses the set. */
 	struct map users;
-	/* True if there are any. */
+	/* True if `users` is not empty. */
 	atomic_bool is_in_use;
 	/* True if an inode has been opened that release_if_unused would close. */
 	atomic_bool has_releasable_inodes;
-	/* While the worker has yet to act on release_descriptors: the time after which the agent stops waiting. */
+	/* The time after which the agent stops waiting, while the worker has yet to act on release_descriptors. */
 	_Atomic int64_t release_deadline_ms;
 };
 

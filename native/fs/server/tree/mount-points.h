@@ -10,7 +10,7 @@ struct mount_point {
 	struct mount_point *next;
 	char *path;
 	_Atomic mode_t mode;
-	/* If not NULL, nothing is mounted, and the path is a symbolic link to a node-local file instead. */
+	/* The node-local file to which the path is a symbolic link, or NULL. Nothing is mounted on such a link. */
 	char *link_target;
 	/*
 	 * True if the path is only an ancestor of a mount point. An ancestor is synthesized only if the local

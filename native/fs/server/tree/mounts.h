@@ -20,7 +20,7 @@ struct mount {
 	bool is_automount;
 	/* True once a lookup has revealed the nodeid. Until then, a request that uses it is a forgery. */
 	atomic_bool is_looked_up;
-	/* The remaining members are private to this layer. */
+	/* The mount's path, identity and state, which are private to this layer. */
 	char *path;
 	dev_t device;
 	uint64_t id;

@@ -86,7 +86,10 @@ static int open_by_path(struct filesystem *fs, const struct dentry *entry)
 	return openat(inode->descriptor, path + at + 1, O_PATH | O_NOFOLLOW | O_CLOEXEC);
 }
 
-/* One hard link may be in a directory that has been moved or is no longer searchable. */
+/*
+ * Opens an inode by the first of its names that works, because one hard link may be in a directory that has been
+ * moved or is no longer searchable.
+ */
 static int open_by_any_name(struct filesystem *fs, const struct inode *inode)
 {
 	int descriptor = -1;

@@ -14,8 +14,8 @@ struct inode *get_inode(struct filesystem *fs, uint64_t nodeid);
  */
 int open_inode(struct filesystem *fs, struct inode *inode);
 /*
- * Like open_inode, for a directory that is about to be searched. This triggers any automount, after which the
- * inode refers to the mounted directory.
+ * Opens a directory that is about to be searched, like open_inode. This triggers any automount, after which the inode
+ * refers to the mounted directory.
  */
 int enter_directory(struct filesystem *fs, struct inode *directory);
 
