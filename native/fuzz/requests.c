@@ -100,7 +100,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 	return 0;
 }
 
-/* An input is decoded as a whole message, and as an opcode byte with arguments, since few mutations keep `len` right. */
+/* Decodes an input as a whole message, and as an opcode byte with arguments, since few mutations keep `len` right. */
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length)
 {
 	if (length == 0)

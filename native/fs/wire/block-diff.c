@@ -11,7 +11,10 @@ bool is_byte_changed(const struct block_diff *diff, size_t index)
 	return diff->mask[index / 8] >> index % 8 & 1;
 }
 
-/* FNV-1a, with zeros in place of the unchanged bytes. It guards against accidents, not against attacks. */
+/*
+ * Hashes a block with FNV-1a, with zeros in place of the unchanged bytes. The checksum guards against accidents, not
+ * against attacks.
+ */
 static uint64_t checksum_changed_bytes(const struct block_diff *diff, const uint8_t *block, size_t length)
 {
 	uint64_t checksum = UINT64_C(0xcbf29ce484222325);

@@ -21,7 +21,7 @@ enum {
 	OPCODE_FETCH = 60,
 };
 
-/* Set in the ID of each OPCODE_FETCH, so that it differs from the IDs of the kernel's requests. */
+/* The bit that marks the ID of each OPCODE_FETCH, so that it differs from the IDs of the kernel's requests. */
 #define FETCH_REQUEST_BIT (UINT64_C(1) << 60)
 
 /* How an OPCODE_FETCH differs from one for which a process is waiting. */
@@ -38,7 +38,7 @@ struct fetch_in {
 	/* For how many blocks to send the hash, and for how many the content. */
 	uint32_t hash_count;
 	uint32_t content_count;
-	/* No content is sent if the file is larger. The node may not know its size yet. */
+	/* The file size above which no content is sent. The node may not know the file's size yet. */
 	uint64_t file_bytes_max;
 	/* A mask of `enum fetch_flag`. */
 	uint64_t flags;
@@ -65,7 +65,7 @@ enum blocks_flag {
  */
 struct file_blocks {
 	uint64_t nodeid;
-	/* As in struct pushed_attributes. */
+	/* How many requests the file server had received, as in struct pushed_attributes. */
 	uint64_t request_count;
 	uint64_t file_bytes;
 	uint64_t first_block;

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-/* Each name costs the file server almost a kilobyte, including its inode. */
+/* The default limit on cached names. Each costs the file server almost a kilobyte, including its inode. */
 enum { CACHED_NAMES_MAX = 250 * 1000 };
 
 size_t read_cached_names_max(void)

@@ -14,12 +14,12 @@
 
 struct wire;
 
-/* Further commands share a flow. The limit bounds the receiver's memory for incomplete messages. */
+/* The most flows, which bounds the receiver's memory for incomplete messages. Further commands share a flow. */
 enum { FLOWS_MAX = 64 };
 
 /* What the sender knows about a message that it may defer. */
 struct message_label {
-	/* An `enum message_type`. */
+	/* The message's type, an `enum message_type`. */
 	uint32_t type;
 	uint32_t command;
 	uint64_t nodeid;
@@ -50,8 +50,8 @@ struct fair_queue {
 	size_t current_flow;
 	size_t bytes_until_turn;
 	/*
-	 * Unless NULL, called just before a message's last fragment is sent, which fixes the message's place in the
-	 * order. It may change the first MUTABLE_BYTES of the body.
+	 * The function to call just before a message's last fragment is sent, which fixes the message's place in the
+	 * order, or NULL. It may change the first MUTABLE_BYTES of the body.
 	 */
 	void (*on_commit)(void *sender, struct deferred_message *message);
 	void *sender;

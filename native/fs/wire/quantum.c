@@ -7,16 +7,24 @@
 
 enum {
 	SAMPLE_MS = 100,
-	/* The quantum doubles as soon as a sample has this many quanta. It shrinks if one has fewer than half. */
+	/*
+	 * The number of quanta in a sample at which the quantum doubles at once. It shrinks if one has fewer than
+	 * half.
+	 */
 	QUANTA_PER_SAMPLE = 8,
-	/* Linux has no smaller send buffer. */
+	/* The smallest quantum, because Linux has no smaller send buffer. */
 	MIN_BYTES = 4 * 1024,
 	INITIAL_BYTES = 32 * 1024,
-	/* A large quantum shrinks to this size while it is not used, because the link may become slow meanwhile. */
+	/*
+	 * The size to which a large quantum shrinks while it is not used, because the link may become slow meanwhile.
+	 */
 	IDLE_BYTES = 128 * 1024,
-	/* With this quantum, no message needs fragments. */
+	/* The largest quantum, with which no message needs fragments. */
 	MAX_BYTES = 2 * 1024 * 1024,
-	/* About the default. With more, the receiver allocates memory in larger bursts, which costs page faults. */
+	/*
+	 * The largest send buffer, which is about the default. With more, the receiver allocates memory in larger
+	 * bursts, which costs page faults.
+	 */
 	SEND_BUFFER_BYTES_MAX = 256 * 1024,
 };
 

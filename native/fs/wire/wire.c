@@ -11,7 +11,10 @@
 
 enum {
 	READ_BYTES = 256 * 1024,
-	/* More than the reads that a kernel normally has pending, plus an invalidation for each name that it caches. */
+	/*
+	 * The amount of unsent data above which a connection is congested. It exceeds the reads that a kernel
+	 * normally has pending, plus an invalidation for each name that it caches.
+	 */
 	UNSENT_BYTES_MAX = 64 * 1024 * 1024,
 };
 

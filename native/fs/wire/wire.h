@@ -61,8 +61,8 @@ enum message_type {
 	 */
 	MESSAGE_CONTROL,
 	/*
-	 * struct control_result. The result with ID 0 is sent once, unsolicited, when the mount namespace is
-	 * ready.
+	 * The result of a control command: struct control_result. The result with ID 0 is sent once, unsolicited,
+	 * when the mount namespace is ready.
 	 */
 	MESSAGE_CONTROL_RESULT,
 	/*
@@ -71,7 +71,10 @@ enum message_type {
 	 * earlier invalidations of file content.
 	 */
 	MESSAGE_ORDERED_RESPONSE = 8,
-	/* struct opened_file. A remote process has read a file that was pushed, or runs a program or library. */
+	/*
+	 * A report that a remote process has read a file that was pushed, or runs a program or library: struct
+	 * opened_file.
+	 */
 	MESSAGE_PREFETCH_OPENED = 10,
 	/*
 	 * The nodeid of a file that has been removed or replaced. The remote kernel may have cached names for
@@ -79,23 +82,31 @@ enum message_type {
 	 */
 	MESSAGE_REPLACED,
 	/*
-	 * struct pushed_attributes. A request has changed the attributes, so the remote kernel will need them
-	 * next.
+	 * A file's new attributes: struct pushed_attributes. A request has changed them, so the remote kernel will
+	 * need them next.
 	 */
 	MESSAGE_ATTRIBUTES,
-	/* struct changed_name, followed by the name. It is sent only for a directory whose listing the node holds. */
+	/*
+	 * A change to a name: struct changed_name, followed by the name. It is sent only for a directory whose
+	 * listing the node holds.
+	 */
 	MESSAGE_NAME_CHANGED = 14,
 	/* The 64-bit number of a filesystem that is no longer mounted. No later lookup will lead into it. */
 	MESSAGE_UNMOUNTED = 18,
-	/* struct write_credit. It is sent before the response to the request that has changed it. */
+	/*
+	 * A new write credit: struct write_credit. It is sent before the response to the request that has changed it.
+	 */
 	MESSAGE_WRITE_CREDIT,
 	/* A handle through which a write has failed. Its later writes and closes must wait for their result. */
 	MESSAGE_WRITE_FAILED,
-	/* struct inode_hints. It is sent before the response that reveals the inode, and after each change. */
+	/*
+	 * An inode's hints: struct inode_hints. It is sent before the response that reveals the inode, and after each
+	 * change.
+	 */
 	MESSAGE_HINTS,
 	/*
-	 * struct changed_program, followed by the file's path. The remote node must kill the processes that run the
-	 * file, before it handles later messages.
+	 * A notice that a program has changed: struct changed_program, followed by the file's path. The remote node
+	 * must kill the processes that run the file, before it handles later messages.
 	 */
 	MESSAGE_PROGRAM_CHANGED,
 	/*
@@ -105,23 +116,32 @@ enum message_type {
 	MESSAGE_PROGRAM_KILLED,
 	/* A FUSE response that grants a lock. It must follow all earlier invalidations, also those of dentries. */
 	MESSAGE_LOCK_RESPONSE,
-	/* struct fragment, followed by a part of another message's body. Either end may send it. */
+	/*
+	 * A part of another message: struct fragment, followed by a part of that message's body. Either end may send
+	 * it.
+	 */
 	MESSAGE_FRAGMENT,
 	/* The 64-bit number of a filesystem that has not responded for a while. It is repeated every second. */
 	MESSAGE_FILESYSTEM_BLOCKED,
-	/* struct listing_header, followed by a sequence of struct listed_entry: a directory, or a part of it. */
+	/* A directory, or a part of it: struct listing_header, followed by a sequence of struct listed_entry. */
 	MESSAGE_LISTING,
 	/* The nodeid of a directory whose new names will no longer be reported. The node must drop its listing. */
 	MESSAGE_LISTING_REVOKED,
 	/* The nodeid of a listed inode that the file server has freed. */
 	MESSAGE_FORGOTTEN,
-	/* struct file_blocks, followed by the hashes of consecutive blocks, and the file's path (blocks.h). */
+	/*
+	 * The hashes of consecutive blocks: struct file_blocks, followed by the hashes and the file's path
+	 * (blocks.h).
+	 */
 	MESSAGE_HASHES,
-	/* struct file_blocks, followed by the content of a block whose hash has been sent. */
+	/* A block whose hash has been sent: struct file_blocks, followed by the content. */
 	MESSAGE_BLOCK,
-	/* struct file_event, followed by a path. It follows the invalidations for the same change. */
+	/*
+	 * An event for a file watcher: struct file_event, followed by a path. It follows the invalidations for the
+	 * same change.
+	 */
 	MESSAGE_FILE_EVENT,
-	/* struct command_waits, from the remote node. */
+	/* The remote node's report of a command's waits: struct command_waits. */
 	MESSAGE_WAITS,
 };
 
@@ -136,7 +156,7 @@ struct message {
  * last moment. The first fragment of a message discards any incomplete message of the same flow.
  */
 struct fragment {
-	/* Below FLOWS_MAX. */
+	/* The index of the message's flow, below FLOWS_MAX. */
 	uint32_t flow;
 	/* The type and the length of the whole message. */
 	uint32_t type;
@@ -165,8 +185,8 @@ struct hello {
 enum {
 	NOBODY_ID = 65534,
 	/*
-	 * The file server shows substitutes for IDs that the namespace does not map. This range lies above the
-	 * ones that SSSD and systemd assign.
+	 * The range of the substitutes that the file server shows for IDs that the namespace does not map. It lies
+	 * above the ranges that SSSD and systemd assign.
 	 */
 	SUBSTITUTE_ID_FIRST = 2100000000,
 	SUBSTITUTE_ID_COUNT = 4096,
@@ -187,15 +207,18 @@ struct pushed_attributes {
 	 * if the remote node has sent a later write to the file.
 	 */
 	uint64_t request_count;
-	/* `attr_valid` is 0 if no inotify watch covers the file. */
+	/* The attributes, in which `attr_valid` is 0 if no inotify watch covers the file. */
 	struct fuse_attr_out attributes;
 };
 
 /* The body of OPCODE_LIST. */
 struct list_in {
-	/* The file server ignores the request if the directory has more names, or more than LISTING_NAMES_MAX. */
+	/*
+	 * The most names to list. The file server ignores the request if the directory has more names, or more than
+	 * LISTING_NAMES_MAX.
+	 */
 	uint32_t names_max;
-	/* 1 if a process is reading the directory, or 0 if it has only looked names up. */
+	/* Whether a process is reading the directory (1), or has only looked names up (0). */
 	uint32_t is_being_read;
 };
 
@@ -217,7 +240,10 @@ enum listing_flag { LISTING_FIRST = 1 << 0, LISTING_LAST = 1 << 1, LISTING_SYSTE
 struct listed_entry {
 	/* The response to a LOOKUP of the name, which counts as one. Its nodeid is 0 if the node has to ask. */
 	struct fuse_entry_out lookup;
-	/* As in struct fuse_dirent. Entries are ordered by cookie, but READDIR omits those with the cookie 0. */
+	/*
+	 * The directory entry, as in struct fuse_dirent. Entries are ordered by cookie, but READDIR omits those with
+	 * the cookie 0.
+	 */
 	uint64_t inode_number;
 	uint64_t cookie;
 	uint32_t type;
@@ -233,7 +259,7 @@ enum name_change { NAME_CREATED_LOCALLY, NAME_CREATED_REMOTELY, NAME_REMOVED_REM
 /* The start of MESSAGE_NAME_CHANGED. */
 struct changed_name {
 	uint64_t directory;
-	/* An `enum name_change`. */
+	/* What has happened to the name, an `enum name_change`. */
 	uint64_t change;
 };
 
@@ -256,7 +282,7 @@ struct write_credit {
 enum inode_hint {
 	/* Opening the file for reading may need a notice, or fail although its mode allows it, so the file server decides. */
 	HINT_FORWARD_OPEN = 1 << 0,
-	/* The same, because of the export policy. */
+	/* The file server decides about each open, as with HINT_FORWARD_OPEN, because of the export policy. */
 	HINT_PROTECTED = 1 << 1,
 	/* The file is protected or owner-only, so its content must not be written to the node's disk. */
 	HINT_PRIVATE = 1 << 2,
@@ -319,31 +345,31 @@ enum {
 	DATA_BYTES_MAX = 1024 * 1024,
 	/* The largest message body: the data of a READ or WRITE, plus its headers and diffs (block-diff.h). */
 	MESSAGE_BYTES_LIMIT = DATA_BYTES_MAX + DATA_BYTES_MAX / 7 + 8192,
-	/* A larger directory is listed only if it is read or often searched. */
+	/* The most names in a small directory. A larger one is listed only if it is read or often searched. */
 	SMALL_LISTING_NAMES_MAX = 4096,
-	/* Larger directories are never listed. */
+	/* The most names in a listing. Larger directories are never listed. */
 	LISTING_NAMES_MAX = 65536,
-	/* A longer lineage lacks the most distant ancestors. */
+	/* The most IDs in a lineage. A longer one lacks the most distant ancestors. */
 	LINEAGE_MAX = 256,
 	/* A cache timeout that never expires in practice. The file server invalidates entries explicitly. */
 	FOREVER_SECONDS = 1000000000,
 };
 
-/* Set in the `write_flags` of a WRITE that the remote node has already acknowledged to its kernel. */
+/* The bit in `write_flags` that marks a WRITE that the remote node has already acknowledged to its kernel. */
 #define WRITE_BEHIND_FLAG (UINT32_C(1) << 31)
 
-/* Set in the `release_flags` of a RELEASE if the file is closed because its command has been canceled. */
+/* The bit in `release_flags` that marks a RELEASE whose file is closed because its command has been canceled. */
 #define RELEASE_CANCELED_FLAG (UINT32_C(1) << 31)
 
-/* Set in the command ID of a request from a process that has its own session, and so may outlive the command. */
+/* The bit in a request's command ID that marks a process that has its own session, and so may outlive the command. */
 #define DAEMON_BIT (UINT32_C(1) << 31)
 
 /* dsh's own request for a directory's MESSAGE_LISTING, with a struct list_in. It gets no response. */
 enum { OPCODE_LIST = 62 };
 
 /*
- * The bits of a nodeid from this position up identify the local filesystem that contains the inode. The
- * filesystem of `/` has the number 0.
+ * The position from which the bits of a nodeid identify the local filesystem that contains the inode. The filesystem
+ * of `/` has the number 0.
  */
 #define FILESYSTEM_SHIFT 40
 
@@ -369,18 +395,25 @@ enum { OPCODE_LIST = 62 };
 #define IOCTL_THREAD_SHIFT 8
 
 /*
- * Likewise for inotify_add_watch(2): subscribes the command to the inode's MESSAGE_FILE_EVENT. With the flag, it asks
- * for a notice instead: to the command, or without one, to the inode's watchers. Request ID 0 gets no response.
+ * The ioctl(2) command that stands for inotify_add_watch(2), in the same way. It subscribes the command to the
+ * inode's MESSAGE_FILE_EVENT. With the flag, it asks for a notice instead: to the command, or without one, to the
+ * inode's watchers. Request ID 0 gets no response.
  */
 #define WATCH_IOCTL _IO(0xd5, 4)
 #define WATCH_FAILED_FLAG 1
 
 /* The ID of a MESSAGE_CONTROL whose result is ignored. It must not look like a sync point. */
 #define CONTROL_ID_IGNORED (CONTROL_SYNC_POINT_BIT - 1)
-/* Marks the ID of an empty MESSAGE_CONTROL as a sync point, which the node publishes (command-registry.h). */
+/*
+ * The bit in the ID of an empty MESSAGE_CONTROL that marks a sync point, which the node publishes
+ * (command-registry.h).
+ */
 #define CONTROL_SYNC_POINT_BIT (UINT32_C(1) << 31)
 
-/* Set in the ID of each request from a read-only mount of program directories, such as /usr (node/kernel/connections.h). */
+/*
+ * The bit that marks the ID of each request from a read-only mount of program directories, such as /usr
+ * (node/kernel/connections.h).
+ */
 #define SYSTEM_MOUNT_BIT (UINT64_C(1) << 62)
 
 /*

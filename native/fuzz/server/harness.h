@@ -26,18 +26,21 @@ enum {
 	RECENT_COUNT = 4,
 };
 
-/* An input is a sequence of steps. Every value of every member is valid. */
+/* One step of an input, which is a sequence of them. Every value of every member is valid. */
 struct step {
-	/* Selects a FUSE opcode or another action. */
+	/* The selector for a FUSE opcode or another action. */
 	uint8_t action;
-	/* Each selects a path in the scratch tree, or one of the latest nodeids. */
+	/* The selectors for two inodes, each a path in the scratch tree or one of the latest nodeids. */
 	uint8_t nodes[2];
 	uint8_t names[2];
 	/* Bits of enum step_flag (steps.c). */
 	uint8_t flags;
-	/* Selects one of the latest handles, or a variant of the action. */
+	/* The selector for one of the latest handles, or for a variant of the action. */
 	uint8_t variant;
-	/* Each overwrites one 32-bit word of the valid message that the other members describe, unless `word` is 0. */
+	/*
+	 * Changes to the valid message that the other members describe. Each overwrites one 32-bit word, unless
+	 * `word` is 0.
+	 */
 	struct patch {
 		uint8_t word;
 		uint8_t encoding;
@@ -76,7 +79,7 @@ struct session {
 
 /* Prints a finding or a setup error, and exits. */
 _Noreturn void fail(const char *message);
-/* Like fail, with errno, unless `result` is 0 or more. Returns `result`. */
+/* Calls fail with errno if `result` is negative, and otherwise returns `result`. */
 int check(long result, const char *what);
 /*
  * Forks a process in new user, mount, PID and network namespaces, where no file of this machine is mounted. Returns

@@ -83,7 +83,7 @@ uint64_t look_up_path(struct session *session, const char *path)
 	return look_up_entry(session, index);
 }
 
-/* Favors the working directory, where most changes are allowed, and the full disk. */
+/* Selects a nodeid. Favors the working directory, where most changes are allowed, and the full disk. */
 static uint64_t select_nodeid(struct session *session, uint8_t selector)
 {
 	if (selector < 8)

@@ -14,9 +14,12 @@
 #include "harness.h"
 
 enum {
-	/* No request on a tmpfs takes this long, even on a busy machine. */
+	/* The time after which a request counts as hung. None on a tmpfs takes this long, even on a busy machine. */
 	HANG_TIMEOUT_SECONDS = 60,
-	/* Gets ENOSYS from the worker of its nodeid, after all earlier requests for that worker. */
+	/*
+	 * An unknown opcode, which gets ENOSYS from the worker of its nodeid, after all earlier requests for that
+	 * worker.
+	 */
 	PROBE_OPCODE = 999,
 };
 
@@ -32,7 +35,7 @@ static void remember_file(struct session *session, uint64_t nodeid, const struct
 	session->files[0] = (struct open_file){nodeid, out->fh};
 }
 
-/* The size of a successful response tells whether it holds a nodeid, a handle or both. */
+/* Remembers the nodeid, the handle or both in a successful response, whose size tells which it holds. */
 static void learn_from_response(struct session *session, const void *body, size_t length)
 {
 	const struct fuse_entry_out *entry = body;
@@ -69,7 +72,7 @@ static bool on_message(void *receiver, const struct message *message, const void
 	return true;
 }
 
-/* Returns false at the end of the server's output. */
+/* Reads the server's responses to control commands. Returns false at the end of the server's output. */
 static bool read_control_lines(struct session *session)
 {
 	struct buffer *lines = &session->control_lines;

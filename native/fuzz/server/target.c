@@ -15,7 +15,7 @@
 #include "server/session/serve.h"
 #include "harness.h"
 
-/* The linker defines these around the edge counters of -fsanitize=fuzzer. Both are NULL without that option. */
+/* Marks the bounds of the edge counters of -fsanitize=fuzzer, as the linker defines them. NULL without that option. */
 extern uint8_t __start___sancov_cntrs[] __attribute__((weak)), __stop___sancov_cntrs[] __attribute__((weak));
 
 static const char tree_root[] = "/tree";
@@ -29,18 +29,21 @@ static struct exchange {
 	uint8_t counters[];
 } * exchange;
 static size_t counter_count;
-/* The fuzzer sends the driver one byte per input. It gets a NUL byte back, or the text of a finding. */
+/*
+ * The socket between the fuzzer and the driver. The fuzzer sends one byte per input, and gets a NUL byte back, or the
+ * text of a finding.
+ */
 static int driver_socket;
 /* In the file server, its connection to the remote node. Otherwise 0. */
 static int node_socket;
 
-/* AddressSanitizer calls this function. Its default quarantine of 256 MiB would slow down each fork. */
+/* Returns the options for AddressSanitizer, whose default quarantine of 256 MiB would slow down each fork. */
 const char *__asan_default_options(void)
 {
 	return "quarantine_size_mb=4";
 }
 
-/* The linker redirects the file server's calls to these functions (--wrap). */
+/* The wrappers to which the linker redirects the file server's calls (--wrap). */
 
 int __wrap_start_remote_shell(char *const argv[])
 {
