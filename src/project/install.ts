@@ -57,7 +57,7 @@ export function performSteps(
       const update = performStep(installation, step);
       if (update) updates.push(update);
     } catch (cause) {
-      const message = `stopped at ${step.entry.name}: ${describeError(cause)}`;
+      const message = `cannot update ${step.entry.name}: ${describeError(cause)}`;
       return { steps: steps.slice(0, index), updates, error: new InstallError(message, { cause }) };
     }
   }

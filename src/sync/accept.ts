@@ -24,7 +24,12 @@ import {
   readReachableEntry,
 } from '../project/listing.ts';
 import type { Source } from '../project/receive.ts';
-import { type ConflictManifest, readManifest, resolveConflict } from './conflicts.ts';
+import {
+  type ConflictManifest,
+  describeRefusal,
+  readManifest,
+  resolveConflict,
+} from './conflicts.ts';
 import { findExcluded, readFileSet } from './file-set.ts';
 import { trackIncludes } from './includes.ts';
 import { installResults } from './install.ts';
@@ -45,7 +50,7 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
   const manifest = isConflict ? readManifest(directory) : undefined;
   if (!directory || !manifest) {
     throw new Error(
-      `${path}: expected the directory that dsh --sync has named after a conflict; if it has refused results instead, copy those yourself`,
+      `${path} is not a conflict directory; pass the one that dsh --sync printed after the conflict, or if it holds refused results, copy them yourself`,
     );
   }
   const { root, repositories, remoteNowMs } = manifest;
@@ -70,7 +75,7 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
     );
   }
   for (const [reason, names] of groupByReason(steps, 'refuse')) {
-    report('failure', `left ${formatNames(names)} in ${directory}: ${reason}`);
+    report('failure', describeRefusal(names, reason, directory));
   }
   reportNeighbors(manifest, steps, report);
   resolveConflict(root, directory);
@@ -164,6 +169,6 @@ function reportNeighbors(
   if (!names) return;
   report(
     'warning',
-    `kept your ${names} beside the results; remove any that belongs to a replaced file, such as a database's journal`,
+    `kept your changes to ${names}, next to files that the results replaced; delete any that belongs to a replaced file, such as a database journal`,
   );
 }

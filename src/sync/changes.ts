@@ -98,9 +98,9 @@ export function reportIgnoredPaths(
 
   const node = workspace.peer.host.name;
   const command = `dsh --sync -H ${node} --include ${quoteForShell(`${local.root}/${names[0]}`)} true`;
-  const which = names.length > 1 ? 'the first' : 'it';
+  const [all, first] = names.length > 1 ? ['them', names[0]] : ['it', 'it'];
   report(
     'notice',
-    `files that git ignores stay on ${node}: ${formatNames(names)}; to get ${which}, run: ${command}`,
+    `did not fetch ${formatNames(names)} from ${node}, because git ignores ${all}; to fetch ${first}, run: ${command}`,
   );
 }

@@ -1,4 +1,5 @@
 /** Remembers each conflict, so that the user can continue from its results with `dshctl accept`. */
+import { formatNames } from '../core/text/name-list.ts';
 import { quoteIfNeeded } from '../core/text/shell-command.ts';
 import { readText } from '../os/read-files.ts';
 import { updateFile } from '../os/write-files.ts';
@@ -55,4 +56,14 @@ export function reportUnresolved(root: string, report: Reporter): void {
 /** Returns the advice on how to continue from a conflict's results. It ends with the command. */
 export function describeChoice(directory: string): string {
   return `to continue from those results, and move your versions to the trash, run: dshctl accept ${quoteIfNeeded(directory)}`;
+}
+
+/** Returns the message about results that were refused, and whose copies are in `directory`. */
+export function describeRefusal(
+  names: readonly string[],
+  reason: string,
+  directory: string,
+): string {
+  const copies = names.length > 1 ? 'copies' : 'copy';
+  return `refused to install ${formatNames(names)}: ${reason}; review the ${copies} in ${directory}`;
 }

@@ -90,7 +90,7 @@ async function receive(comparison: Comparison, fetch: Fetch): Promise<readonly I
   const conflicts = formatNames(conflictNames);
   if (conflicts && !mayReportConflict) {
     throw new Error(
-      `try again when the running commands have finished, because they have changed the same files as you: ${conflicts}`,
+      `you and a running command have both changed ${conflicts}; try again when that command has finished`,
     );
   }
   if (conflicts) {
@@ -158,6 +158,6 @@ function undoRemovals(
   const node = workspace.peer.host.name;
   report(
     'notice',
-    `restoring what was removed on ${node} while no command ran: ${formatNames(files)}`,
+    `restoring files that disappeared from ${node} while no command was running: ${formatNames(files)}`,
   );
 }

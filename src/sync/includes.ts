@@ -23,7 +23,7 @@ export function resolveIncluded(root: string, directory: string, path: string): 
   }
   if (readPathStatus(root, name) !== 'link') return name;
   throw new Error(
-    `--include ${path}: dsh follows no symbolic link, because a node may have made it; include the real path`,
+    `--include ${path}: the path contains a symbolic link, which a node may have created; include the real path instead`,
   );
 }
 

@@ -124,8 +124,9 @@ function reportTrash(
   if (files.length > 0) {
     const names = formatNames(files.map(({ entry }) => entry.name));
     const size = formatSize(sumSizes(listTree(trash, '.')));
-    const what = keeps === 'all' ? 'your versions' : 'what the command has removed';
-    report('notice', `moved ${what} to the trash, ${trash} (${size} so far): ${names}`);
+    const what =
+      keeps === 'all' ? `your version of ${names}` : `${names}, which a command removed,`;
+    report('notice', `moved ${what} to the trash at ${trash} (${size} in total)`);
   }
   const shrunk = keeps === 'larger' && describeShrunk(steps, 'a command', trash);
   if (shrunk) report('notice', shrunk);

@@ -48,9 +48,10 @@ export function recordLateEdits(
     );
     return { lateEdits: [...remaining, ...added] };
   });
+  const files = names.length > 1 ? 'those files' : 'that file';
   report(
     'notice',
-    `a local build may consider the results up to date, but they predate your changes to ${formatNames(names)}; touch those files`,
+    `you changed ${formatNames(names)} after the command started, so its results may be out of date although they look newer; touch ${files} before a local build`,
   );
 }
 

@@ -96,7 +96,7 @@ function chooseCurrentNs(
   const names = formatNames(future.map(({ name }) => name));
   report(
     'notice',
-    `the results are dated in the future, to be newer than ${names}; a local build may miss your next edits until you touch all of these`,
+    `gave the results a modification time in the future, because they must be newer than ${names}; touch those files and the results, or a local build may miss your next edits`,
   );
   const latestMs = future.reduce((latest, { receiverMs }) => Math.max(latest, receiverMs), 0);
   return BigInt(Math.ceil(latestMs)) * 1_000_000n + SECOND_NS + 1n;

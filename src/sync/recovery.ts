@@ -99,7 +99,9 @@ function forgetDeletedIncludedFiles(comparison: Comparison): void {
     .filter((name) => ignored.has(name) || isIncluded(record.everIncludedNames, name));
   applyUpdates(record, forgetNames(names));
   const files = formatNames(names.filter((name) => remote.entries.get(name)?.kind === 'file'));
-  if (files) report('notice', `fetching again the included files that you have deleted: ${files}`);
+  if (!files) return;
+  const node = workspace.peer.host.name;
+  report('notice', `restoring deleted files from ${node}, because --include covers them: ${files}`);
 }
 
 /** Records the ignored files that git tracks. Once deleted, they look like files that have left the set. */

@@ -54,7 +54,7 @@ export async function removeWorkspace(
       return { hasExisted: false };
     }
     // Another path would select the record of another workspace.
-    if (dirname(lockPath) !== storage) throw new Error('the node has named another workspace');
+    if (dirname(lockPath) !== storage) throw new Error('the node reported a different workspace');
     return await withSyncRecord(lockPath, async (record) => {
       if (!isForced) await checkSaved(shell, storage, project, record);
       await shell.run('cd /; remove_storage');
@@ -76,7 +76,7 @@ async function checkSaved(
 ): Promise<void> {
   if (project === undefined) {
     throw new Error(
-      'this machine has no record of its project; get what you need, and then pass --force',
+      "this machine has no record of the workspace's project, so dsh cannot check for unfetched files; get what you need, and then pass --force",
     );
   }
   const [trashed] = await shell.run(FIND_TRASHED);

@@ -1,7 +1,6 @@
 /** Deals with the results that cannot go into the project: copies them elsewhere, or leaves them on the node. */
 import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
-import { formatNames } from '../core/text/name-list.ts';
 import {
   type BaseUpdate,
   parseBase,
@@ -20,7 +19,7 @@ import type { Entry } from '../project/listing.ts';
 import { receiveResults, type Source } from '../project/receive.ts';
 import { PROTECTED_REASON } from '../project/target.ts';
 import type { Comparison } from './comparison.ts';
-import { describeChoice, recordConflict } from './conflicts.ts';
+import { describeChoice, describeRefusal, recordConflict } from './conflicts.ts';
 import { applyUpdates } from './record.ts';
 import { createSource } from './source.ts';
 import { locateConflicts } from './state-paths.ts';
@@ -78,8 +77,7 @@ export async function setAsideRefused(
   const copied = steps.filter(({ entry }) => !remaining.has(entry.name));
   for (const [reason, names] of groupByReason(copied, 'refuse')) {
     const explanation = reason === PROTECTED_REASON ? `${reason} (see --allow)` : reason;
-    const message = `${formatNames(names)} went to ${directory} instead of the project: ${explanation}`;
-    comparison.report('failure', message);
+    comparison.report('failure', describeRefusal(names, explanation, directory));
   }
   // The parts of a repository must not meet in this directory either.
   await setAsideRefused(comparison, copies);

@@ -124,7 +124,10 @@ function announceWorkspace(
   report('notice', `copying ${files.root} (${size}) to a workspace on ${name}; ${removal}`);
   const omitted = formatNames(describeOmitted(files));
   if (omitted) {
-    report('notice', `left out or left empty what git ignores (see --include): ${omitted}`);
+    report(
+      'notice',
+      `not copying what git ignores: ${omitted}; to copy a path anyway, add --include PATH`,
+    );
   }
 }
 
@@ -146,7 +149,7 @@ function announceIncludes(comparison: Comparison<LocalFiles>): void {
   const node = workspace.peer.host.name;
   report(
     'notice',
-    `also sending the included paths to ${node} (see dshctl uninclude): ${formatNames(labels)}`,
+    `also copying ${formatNames(labels)} to ${node}, because of an earlier --include; to undo that, run dshctl uninclude PATH`,
   );
 }
 

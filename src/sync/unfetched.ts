@@ -33,7 +33,7 @@ export function reportUnfetched(root: string, report: Reporter): void {
     const command = `dsh --sync -H ${quoteIfNeeded(mark.node)} true`;
     report(
       'warning',
-      `this command runs without what an interrupted one may have left on ${mark.node}; to fetch that, run: ${command}`,
+      `an interrupted command may have left results on ${mark.node}, which this command will not see; to fetch them, run: ${command}`,
     );
     rmSync(path, { force: true });
   }

@@ -121,18 +121,25 @@ function checkPlan({ workspace, remote }: Upload, plan: UploadPlan): void {
   const { name, obstacle } = blocked[0]!;
   const reason = remote.openNames.has(obstacle)
     ? `a running command is writing ${obstacle}; try again when it has finished`
-    : `only the node has ${workspace.root}/${obstacle}; move that away`;
+    : `it would replace ${workspace.root}/${obstacle}, which only the node has; move or delete that first`;
   throw new Error(`cannot send ${name}, because ${reason}`);
 }
 
-function reportDifferences({ report }: Upload, plan: UploadPlan): void {
+function reportDifferences({ workspace, report }: Upload, plan: UploadPlan): void {
+  const node = workspace.peer.host.name;
   const unsent = formatNames(plan.divergedNames);
   if (unsent) {
-    report('notice', `the command sees what other commands have left in place of your ${unsent}`);
+    report(
+      'notice',
+      `another command has changed or removed ${unsent} on ${node}, so this command will not see your local version`,
+    );
   }
   const links = formatNames(plan.files.filter(dependsOnLocation).map(({ name }) => name));
   if (links) {
-    report('notice', `these links lead to the node's own files, outside the workspace: ${links}`);
+    report(
+      'notice',
+      `these symbolic links are absolute or leave the project, so they point to ${node}'s own files: ${links}`,
+    );
   }
 }
 
@@ -190,10 +197,10 @@ async function stageFiles(
 function reportTrash({ workspace, report }: Upload, { trashed }: UploadPlan, trash: string): void {
   if (trashed.length === 0) return;
   const names = formatNames(trashed.map(({ name }) => name));
-  const place = `${workspace.peer.host.name}:${trash} (${formatSize(sumSizes(trashed))})`;
+  const [node, size] = [workspace.peer.host.name, formatSize(sumSizes(trashed))];
   report(
     'notice',
-    `moved the included files that are gone locally to the trash in ${place}, until you clean the workspace: ${names}`,
+    `moved ${names} (${size}), which the project no longer has, to the trash at ${node}:${trash}; the trash is kept until you delete the workspace with dshctl clean`,
   );
 }
 

@@ -76,7 +76,7 @@ function enter(node: NodeAccess, project: string, commands: readonly string[]): 
 function parseWorkspace(node: NodeAccess, fields: readonly string[]): Workspace {
   const [root = '', lockPath = '', previous, current, marker = '', usage] = fields;
   if (!root.startsWith('/') || !isWorkspace(dirname(lockPath))) {
-    throw new NodeError('the node has not named a workspace');
+    throw new NodeError('the node reported an invalid workspace path');
   }
   const times = { openedSeconds: Number(current), previouslyOpenedSeconds: Number(previous) };
   return { ...node, root, lockPath, ...times, marker, isInUse: usage !== 'idle' };

@@ -69,7 +69,9 @@ async function removeSnapshot(record: HandoverRecord, forcedIds: readonly string
     // This comes first, because a job that finishes after the listing may have more results.
     if (await session.call('isInUse', directory)) {
       const job = chain.length > 1 ? `one of the jobs ${chain.join(', ')}` : `job ${id}`;
-      throw new Error(`${job} has not finished`);
+      throw new Error(
+        `cannot delete the snapshot, because ${job} has not finished; wait for it or cancel it first`,
+      );
     }
     const loss = isForced(chain, forcedIds) ? undefined : await describeLoss(session, record);
     if (loss) {

@@ -101,12 +101,12 @@ function formatNotice(
   const parts: string[] = [];
   if (paths.length > 0) {
     parts.push(
-      `${formatNames(paths)} will mean ${node}'s files, which are neither sent nor fetched`,
+      `the job will use ${node}'s own files at ${formatNames(paths)}, which dsh neither sends nor fetches`,
     );
   }
   if (occupied.length > 0) {
     parts.push(
-      `${node} has other files at ${formatNames(occupied)}, which an absolute path in a script or program will reach`,
+      `${node} has different files at ${formatNames(occupied)}, so an absolute path in a script or program will reach those instead of the snapshot`,
     );
   }
   return parts.length > 0 ? parts.join('; ') : undefined;

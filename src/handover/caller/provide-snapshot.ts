@@ -90,7 +90,9 @@ async function printNotices(
   const { notify } = session;
   if (!notify) return;
   const omitted = formatNames(describeOmitted(snapshot.project));
-  if (omitted) notify(`left out or left empty what git ignores (see --include): ${omitted}`);
+  if (omitted) {
+    notify(`not copying what git ignores: ${omitted}; to copy a path anyway, add --include PATH`);
+  }
   const namesakes = await describeNamesakes(session, request, snapshot);
   if (namesakes) notify(namesakes);
 }
@@ -110,7 +112,9 @@ async function createRemoteSnapshot(
   const { path } = projectCopy;
   const [remote] = await session.call('identify', [path]);
   if (remote?.isNetwork && identify(path)?.isNetwork === false) {
-    throw new Error(`${session.node} gets ${path} from this machine; see FILES in dshctl(1)`);
+    throw new Error(
+      `cannot keep the snapshot in ${path}, because ${session.node} mounts that path from this machine; set XDG_DATA_HOME on ${session.node} to another directory (see FILES in dshctl(1))`,
+    );
   }
   // The trees come last, so that the node cannot override what is sent.
   return {

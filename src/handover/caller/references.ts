@@ -173,6 +173,6 @@ export function checkNodeDirectories({ nodeDirectories }: Request): void {
   const path = nodeDirectories.find((each) => mayHaveStorage(resolve(each), process.cwd()));
   if (path === undefined) return;
   throw new Error(
-    `--node-dir ${path} is below the working directory, and a handed-over job has no storage; omit the option, or use --detach with -H`,
+    `--node-dir ${path} is below the working directory, which --detach=NODE does not support; omit the option, or use --detach with -H`,
   );
 }

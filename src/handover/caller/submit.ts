@@ -131,7 +131,7 @@ async function submit(
   const architecture = await session.call('begin', probe);
   const mismatch = architecture === machine() ? undefined : `${node} has another architecture`;
   if (mismatch && required.environments.length > 0) {
-    throw new Error(`${mismatch}; deactivate the environment`);
+    throw new Error(`${mismatch}, so the active environment cannot run there; deactivate it`);
   }
 
   const complete = (snapshot: Snapshot): Promise<Snapshot> =>

@@ -114,6 +114,8 @@ function checkPython({ program, version, paths }: Python, moves: Moves, launch: 
     return copy !== path && !actual.paths.includes(copy);
   });
   if (missing) {
-    throw new Error(`Python does not find the copy of ${missing}; reinstall what imports it`);
+    throw new Error(
+      `Python does not find the copy of ${missing}; reinstall the package that adds it to sys.path`,
+    );
   }
 }

@@ -57,7 +57,7 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
 
   test('is refused in a handover, whose job would not see the stored files', async () => {
     const lines = await run('dsh --detach=h2 --node-dir build true || echo $?');
-    expect(lines).toEqual([expect.stringContaining('a handed-over job has no storage'), '125']);
+    expect(lines).toEqual([expect.stringContaining('--detach=NODE does not support'), '125']);
   });
 
   test('is created once for concurrent commands', async () => {

@@ -35,7 +35,7 @@ describe('dsh --detach=NODE', {
       git submodule -q add ./lib >&2; git add gone; rm gone; echo edited >lib/e; cd empty
       follow -H h3 --include ../data --sh 'cd ..; cat absolute; find * | sort'`;
     const { stdout, stderr } = await run(PROJECT + script);
-    expect(stderr).toContain('(see --include): cache/, lib/f\n');
+    expect(stderr).toContain('what git ignores: cache/, lib/f;');
     expect(stdout.trim().split('\n')).toEqual([
       'edited',
       ' a',

@@ -56,7 +56,7 @@ describe('the results of a handed-over job', {
         dshctl clean --force $first $job >&2; echo $?`);
       expect(stdout, stderr).toBe('1\n1\n1\n0\n');
       expect(stderr).toMatch(
-        /one of the jobs .* has not finished\n.*such as score.*--force h2:\d+ h2:\d+\n/,
+        /one of the jobs .* has not finished;.*\n.*such as score.*--force h2:\d+ h2:\d+\n/,
       );
     });
 

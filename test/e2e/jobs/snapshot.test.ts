@@ -31,7 +31,7 @@ describe('a handed-over job', {
         mkdir -p checkpoints/old runs/1/empty :odd src; touch checkpoints/old/a runs/1/a.pt .env src/{a,b.pt}
         follow --sh 'touch checkpoints/new runs/1/new; find * -type d | sort' sh checkpoints runs runs/1/empty`);
       expect(stdout).toBe(':odd\ncheckpoints\nruns\nruns/1\nruns/1/empty\nsrc\n');
-      expect(stderr).toContain('(see --include): .env, checkpoints/, src/b.pt, runs/1/a.pt\n');
+      expect(stderr).toContain('what git ignores: .env, checkpoints/, src/b.pt, runs/1/a.pt;');
       expect(stderr.match(/\S+(?= is not in the snapshot)/g)).toEqual(['checkpoints', 'runs']);
     });
 
@@ -233,14 +233,14 @@ ${script}`),
       expect(status, stderr).toBe(0);
       return stderr
         .split('\n')
-        .filter((line) => /^dsh: (?!copying|the job runs|left out)/.test(line));
+        .filter((line) => /^dsh: (?!copying|the job runs|not copying)/.test(line));
     }
 
     test('in the command and the variables, whether they exist or not', async () => {
       const script = `mkdir -p ~/dataset; HF_HOME=~/.cache/hf DATA=~/dataset:$PWD/a OUT=${getHosts().shared}/out \\
         dsh --detach=h2 --sh 'cat ~/a "$HOME"/b /x/home/anna/c' sh --out=$HOME/runs/first "$PWD/new"`;
       const lines = await readNotice(script);
-      expect(lines).toEqual([expect.stringContaining("will mean h2's files")]);
+      expect(lines).toEqual([expect.stringContaining("will use h2's own files")]);
       const names = lines[0]!.match(/(?<=\/home\/anna\/)[^, ]+/g);
       expect(names?.sort()).toEqual(['.cache/hf', 'a', 'b', 'dataset', 'runs/first']);
     });
@@ -250,7 +250,7 @@ ${script}`),
       const script = `git init -q ~/sim; cd ~/sim; python3 -m venv --without-pip ~/env; . ~/env/bin/activate
         dsh --detach=h2 true`;
       expect(await readNotice(script)).toEqual([
-        expect.stringMatching(/h2 has other files at \/home\/anna\/sim, \/home\/anna\/env, /),
+        expect.stringMatching(/h2 has different files at \/home\/anna\/sim, \/home\/anna\/env, /),
       ]);
     });
 

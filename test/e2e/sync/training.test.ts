@@ -27,7 +27,7 @@ describe('the reference project on a container', {
       `cp -r ${shared}/training ~; ${project} git init -q; ${train} | tail -2`,
     );
     expect(first.stdout, first.stderr).toBe('saved at step 100 run finished');
-    expect(first.stderr).toMatch(/stay on pod: (?=.*checkpoints\/)(?=.*data\/)(?=.*logs\/)/);
+    expect(first.stderr).toMatch(/did not fetch (?=.*checkpoints\/)(?=.*data\/)(?=.*logs\/)/);
 
     // The script saves on SIGTERM, which is what a killed job gets.
     const interrupted = await run(`${project} job=$($S --detach ./run.sh --steps 100000000)

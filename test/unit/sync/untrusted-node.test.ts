@@ -46,7 +46,7 @@ describe('a result never widens the set', options, () => {
   ] as const)('by %s', async ([, setup, attack]) => {
     const sync = createProject(setup);
     await sync.run(attack);
-    expect(sync.failures).toEqual([expect.stringMatching(/instead of the project: |^kept /)]);
+    expect(sync.failures).toEqual([expect.stringMatching(/^refused to install |^kept /)]);
     expect(await sync.run('grep -rs secret . || :')).toBe('');
     expect(sync.failures).toHaveLength(1);
   });
@@ -72,7 +72,7 @@ describe('a result never widens the set', options, () => {
   test('and may change the rules in an included directory, unless only they ignore it', async () => {
     const sync = createProject('mkdir out; echo /out/ >>.gitignore; echo "*" >d/.gitignore');
     await sync.run('echo "!a" | tee out/.gitignore >d/.gitignore', { includedPaths: ['out', 'd'] });
-    expect(sync.failures).toEqual([expect.stringMatching(/^d\/\.gitignore went to/)]);
+    expect(sync.failures).toEqual([expect.stringMatching(/^refused to install d\/\.gitignore:/)]);
     expect(sync.shell('cat out/.gitignore d/.gitignore')).toBe('!a\n*');
   });
 
@@ -99,7 +99,7 @@ describe('a result never widens the set', options, () => {
     const { directory } = await sync.request(included);
     sync.shell('ln -s . out', directory);
     expect(await sync.run('grep -Rs secret d out/d || :')).toBe('');
-    await expect(sync.request(included)).rejects.toThrow('dsh follows no symbolic link');
+    await expect(sync.request(included)).rejects.toThrow('the path contains a symbolic link');
     await sync.run(':');
     expect(sync.notices.at(-1)).toMatch(
       /^out\/d is no longer included, because it now leads through a link/,

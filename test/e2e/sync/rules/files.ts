@@ -20,7 +20,7 @@ export const fileSet: SyncCase[] = [
     `mkdir results; echo local >results/mine
     $S --sh 'ls results; echo r >results/r'; $S cat results/r; ls results`,
     'r mine',
-    /^.*copying.*\n.*left empty.*: results\/\n.*stay on pod: results\/; to get it, run: .*\n$/,
+    /^.*copying.*\n.*what git ignores: results\/;.*\n.*not fetch results\/ from pod,.*; to fetch it, run: .*\n$/,
   ],
   [
     'the named command gets them',
@@ -32,20 +32,20 @@ export const fileSet: SyncCase[] = [
     'a directory that ignores itself',
     `$S --sh 'mkdir .venv e; echo "*" >.venv/.gitignore; touch .venv/x'; ls -A`,
     '.git .gitignore e main.sh',
-    /stay on pod: \.venv\/;/,
+    /did not fetch \.venv\/ from pod,/,
   ],
   [
     "the caller's other ignore rules",
     `echo '*.pt' >.git/info/exclude; $S touch a.pt b; ls`,
     'b main.sh',
-    /: a\.pt;/,
+    /did not fetch a\.pt from/,
   ],
   [
     'a tracked file in an ignored directory',
     `mkdir results; echo 1 >results/kept; git add -f results
     $S --sh 'echo 2 >>results/kept; mkdir results/d; touch results/d/x'; ls results; cat results/kept`,
     'kept 1 2',
-    /: results\/d\/;/,
+    /did not fetch results\/d\/ from/,
   ],
   [
     'a repository that the command creates',

@@ -9,7 +9,7 @@ export const safety: SyncCase[] = [
     'an edit during the command',
     `echo old >e; start 'cp e o'; echo new >e; finish; cat e; $S cat e`,
     '0 new new',
-    /predate your changes to e; touch/,
+    /you changed e after the command started.*; touch/,
   ],
   [
     'a conflict diverts all results',
@@ -27,7 +27,7 @@ export const safety: SyncCase[] = [
   [
     'a removed file moves to the trash, whoever has created it',
     `echo s >source; $S --sh 'echo j >journal'; $S rm journal source 2>~/notice; ls
-    dshctl clean --force pod:. >&2; cd $(grep -oP '(?<=the trash, )\\S+(?= \\(4B)' ~/notice); cat journal source`,
+    dshctl clean --force pod:. >&2; cd $(grep -oP '(?<=the trash at )\\S+(?= \\(4B)' ~/notice); cat journal source`,
     'main.sh j s',
   ],
   ...['rm -r ../../*', 'rm -r $PWD', 'rm -r *'].map(
@@ -102,7 +102,7 @@ export const safety: SyncCase[] = [
     `$S --include results --sh 'mkdir results; echo 1 >results/r'; git clean -qfdX; $S ls results; ls
     $S --include results true; cat results/r; $S true 2>&1`,
     'r main.sh 1',
-    /results is no longer included[^]*fetching again.*results\/r/,
+    /results is no longer included[^]*restoring deleted files.*results\/r/,
   ],
   [
     'a file that is deleted during a conflict',
@@ -113,7 +113,7 @@ export const safety: SyncCase[] = [
     'a link that takes the place of a directory',
     `mkdir d; touch d/f; $S --sh 'rm -r d; ln -s /usr d; ln -s d/../x l'; $S readlink d; ls`,
     '/usr d main.sh',
-    /in place of your d\/f\n/,
+    /changed or removed d\/f on pod,/,
   ],
 ];
 
@@ -156,7 +156,7 @@ export const sequences: SyncCase[] = [
     eval "$(grep -o 'dshctl uninclude .*' ~/notice)" >&2; $S --sh 'echo 2 >results/r'; cat results/r
     dshctl uninclude results; echo $?`,
     '1 1 1',
-    /results is no longer included\n.*stay on pod: results\/;.*\n.*results is not included/,
+    /results is no longer included\n.*did not fetch results\/ from pod,.*\n.*results is not included/,
   ],
   [
     'the named command continues from the real run instead of a local trial',

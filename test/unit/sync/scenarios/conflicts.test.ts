@@ -39,9 +39,9 @@ describe('after a conflict', options, () => {
     const sync = await createConflict();
     if (count > 0) await sync.run(':');
     expect(await accept(sync)).toEqual([
-      expect.stringMatching(/^notice: .*predate your changes to mine;/),
-      expect.stringMatching(/^notice: moved your versions/),
-      expect.stringMatching(/^warning: kept your mine beside the results;/),
+      expect.stringMatching(/^notice: you changed mine after the command started/),
+      expect.stringMatching(/^notice: moved your version of /),
+      expect.stringMatching(/^warning: kept your changes to mine,/),
     ]);
     const merged = 'both:node d:node mine:local new:node theirs:node';
     expect(readTrash(sync)).toBe('both:local d/x:local edited:local gone:old theirs:old');
@@ -69,7 +69,7 @@ describe('after a conflict', options, () => {
     );
     sync.shell(`rm -r $(dirname ${sync.state}/conflicts/*/HEAD)`);
     expect(await accept(sync)).toContainEqual(
-      expect.stringMatching(/^failure: left \.gitignore in/),
+      expect.stringMatching(/^failure: refused to install \.gitignore:/),
     );
     expect(sync.shell('cat .gitignore a; ls | xargs')).toBe('/out/\nnode\na objects refs');
   });
@@ -94,7 +94,9 @@ test('a file never replaces a directory that has ignored files on the node', opt
   const sync = createProject("echo 'cache/' >>.gitignore; mkdir d");
   await sync.run('mkdir d/cache; touch d/cache/a');
   sync.shell('rmdir d; touch d');
-  await expect(sync.request()).rejects.toThrow(/^cannot send d, because only the node has/);
+  await expect(sync.request()).rejects.toThrow(
+    /^cannot send d, because it would replace .*only the node has/,
+  );
 });
 
 test('an edit is sent although it has the size and time of the remote file', options, async () => {
@@ -132,12 +134,13 @@ test(
   options,
   async () => {
     const sync = createProject('git init -q ../other');
-    const warnings = (): string[] => takeMessages(sync).match(/may have left on \w+/g) ?? [];
+    const warnings = (): string[] =>
+      takeMessages(sync).match(/may have left results on \w+/g) ?? [];
     await markUnfetched(await sync.request(), 'one');
     await sync.run(':', { node: 'two', directory: `${sync.home}/other` });
     expect(warnings()).toEqual([]);
     await sync.run(':', { node: 'two' });
-    expect(warnings()).toEqual(['may have left on one']);
+    expect(warnings()).toEqual(['may have left results on one']);
 
     await markUnfetched(await sync.request(), 'one');
     await sync.run(':');

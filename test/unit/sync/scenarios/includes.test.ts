@@ -18,7 +18,7 @@ describe('an included path', options, () => {
     await sync.run(':');
     expect(takeMessages(sync)).toBe('');
     expect(await sync.run('cat out/a', { node: 'two' })).toBe('data');
-    expect(takeMessages(sync)).toMatch(/also sending the included paths to two .*: out \(5B\)$/);
+    expect(takeMessages(sync)).toMatch(/also copying out \(5B\) to two, .*uninclude PATH$/);
     await sync.run(':', { node: 'two' });
     expect(takeMessages(sync)).toBe('');
   });
@@ -28,7 +28,7 @@ describe('an included path', options, () => {
     await sync.run('mkdir -p out/d; echo 1 >out/d/a; echo 2 >out/b', INCLUDE);
     sync.shell('rm -r out/d plain');
     expect(await sync.run('find * -type f')).toBe('out/b');
-    const [, trash] = /the trash in one:(\S+) \(2B\).*: out\/d\/a$/.exec(takeMessages(sync))!;
+    const [, trash] = /moved out\/d\/a \(2B\),.* the trash at one:(\S+);/.exec(takeMessages(sync))!;
     expect(sync.shell('grep -r .', trash)).toBe('out/d/a:1');
   });
 
@@ -39,7 +39,9 @@ describe('an included path', options, () => {
     sync.shell('rm -r out');
     takeMessages(sync);
     expect(await sync.run('cat out/a; echo 2 >out/b')).toBe('1');
-    expect(takeMessages(sync)).toMatch(/^out is no longer included.*\n.*stay on one: out\/;/);
+    expect(takeMessages(sync)).toMatch(
+      /^out is no longer included.*\n.*did not fetch out\/ from one,/,
+    );
     expect(sync.shell('ls')).toBe('');
 
     await sync.run(':', { node: 'three', ...INCLUDE });

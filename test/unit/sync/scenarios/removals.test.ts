@@ -19,7 +19,7 @@ describe('removals', options, () => {
     expect(sync.shell('ls -A . .old | xargs')).toBe('.: .git .gitignore .old .old: a b l');
     expect(sync.shell(`cd ${sync.state}/trash/*; cat a b; readlink l`)).toBe('1\n22\na');
     expect(takeMessages(sync)).toMatch(
-      /to the trash, \/\S+\/trash\/project-\w+ \(5B so far\): l, b, a$/,
+      /moved l, b, a, which a command removed, to the trash at \/\S+\/trash\/project-\w+ \(5B in total\)$/,
     );
   });
 
@@ -32,7 +32,7 @@ describe('removals', options, () => {
     expect(await sync.run('ls | xargs')).toBe('b c');
     expect(sync.shell('ls | xargs')).toBe('b c');
     expect(takeMessages(sync)).toContain(
-      'restoring what was removed on one while no command ran: b',
+      'restoring files that disappeared from one while no command was running: b',
     );
   });
 

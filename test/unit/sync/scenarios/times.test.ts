@@ -20,7 +20,7 @@ describe('times', options, () => {
     sync.shell('make', prepared.directory);
     sync.shell('sleep 0.02; echo 2 | tee i >>log; chmod 600 linked');
     await sync.request({ prepared, outputFiles });
-    expect(takeMessages(sync)).toMatch(/they predate your changes to i; touch/);
+    expect(takeMessages(sync)).toMatch(/you changed i after the command started.*; touch/);
     expect(await sync.run(':').then(() => sync.run('make -s; cat o'))).toBe('2');
   });
 
@@ -66,7 +66,7 @@ describe('times', options, () => {
     const sync = createProject(`${MAKEFILE}; echo 1 >i; make -s; touch -d 2100-01-01 o`);
     await sync.run('echo 2 >i');
     expect(sync.shell('date -r o +%Y; make -s 2>/dev/null; cat o')).toBe('2100\n2');
-    expect(takeMessages(sync)).toContain('dated in the future, to be newer than o;');
+    expect(takeMessages(sync)).toContain('in the future, because they must be newer than o;');
   });
 
   test('after a conflict, the reverted files are in order, and newer than ignored outputs', async () => {
