@@ -73,7 +73,7 @@ create_workspace() {
   [ -e "$storage/git/HEAD" ] || create_repository
 }
 
-# Takes the preferred store and the known directories. Sets $storage to the workspace, or to the place for a new one.
+# Takes the preferred store and the known directories. Sets $storage to the workspace, or to the path for a new one.
 find_workspace() {
   store=$1
   shift

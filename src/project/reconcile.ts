@@ -227,7 +227,7 @@ function selectRemovable(
     ...(children.get(entry.name) ?? []).flatMap(listSubtree),
   ];
 
-  function mayGo(entry: Entry): boolean {
+  function isRemovable(entry: Entry): boolean {
     const { name } = entry;
     if (isBytecode(name)) return true;
     if (pinnedNames.has(name)) return false;
@@ -235,11 +235,11 @@ function selectRemovable(
   }
 
   const subtrees = [...displaced].map((name) => listSubtree(entries.get(name)!));
-  const removable = subtrees.filter((subtree) => subtree.every(mayGo));
+  const removable = subtrees.filter((subtree) => subtree.every(isRemovable));
   return new Set(removable.flat().map(({ name }) => name));
 }
 
-/** Returns the receiver's entry that stays although a copy needs its place. */
+/** Returns the receiver's entry that blocks a copy and cannot be removed, if there is one. */
 function findObstacle(
   entry: Entry,
   { entries, pinnedNames }: Listing,

@@ -57,7 +57,7 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
   if (findRealPath(root) !== root) throw new Error(`the project ${root} is gone`);
   checkComplete(directory, manifest);
 
-  const results = widenResults(root, manifest);
+  const results = addImpliedChanges(root, manifest);
   const base = adoptLocalFiles(root, parseBase({ ...manifest.base, rejected: [] }), results);
   const policy = await loadAccessCheck(root);
   const project = { root, repositories, policy, remoteNowMs, outputFiles: [], report };
@@ -93,7 +93,7 @@ function checkComplete(directory: string, { remoteRoot, changes }: ConflictManif
 }
 
 /** Adds what must change for the results to fit: their directories, and the local files in their way. */
-function widenResults(
+function addImpliedChanges(
   root: string,
   { remoteRoot, changes, removals }: ConflictManifest,
 ): RemoteChanges {

@@ -101,9 +101,9 @@ async function reportLocation(
   directory: string,
   report: Reporter,
 ): Promise<void> {
-  const isInPlace =
+  const isInDataHome =
     dataHome === '' || isWithin(resolve(directory), resolve(dataHome, 'dsh-workspaces'));
-  const notice = isInPlace
+  const notice = isInDataHome
     ? await recordDataHome(destination, dataHome)
     : `the workspace stays in ${directory}, although XDG_DATA_HOME is ${dataHome}; to move it, run dshctl clean ${quoteForShell(`${destination}:${directory}`)}, and the next command creates it there`;
   if (notice) report('notice', notice);

@@ -53,7 +53,7 @@ export async function installResults(
     policy,
     findRefusals: (steps, staging) => findWideningSteps(steps, state.base, staging, repositories),
     adjustSteps(steps, listings, staging) {
-      const conflicts = findDoubtfulSteps(project, steps);
+      const conflicts = findAmbiguousSteps(project, steps);
       if (conflicts.length > 0) return conflicts;
       return assignTimes(keepReplaced(project, steps, listings), staging, listings, project);
     },
@@ -89,7 +89,7 @@ export async function installResults(
  * that have since been removed. And a lost file may be the journal of a database beside it, which was
  * opened outside of dsh. It would corrupt the new version.
  */
-function findDoubtfulSteps(
+function findAmbiguousSteps(
   { lostNames, isRestored }: Destination,
   steps: readonly InstallStep[],
 ): InstallStep[] {

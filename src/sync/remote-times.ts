@@ -48,15 +48,15 @@ export function planUploadTimes(
   const all = listAnchors(base, 'local', clocks.localNowMs + FUTURE_MARGIN_MS, (name) =>
     remote.entries.get(name),
   );
-  const isMisplaced = createMisplacedCheck(sides, copies, clocks);
+  const needsNewTime = createNewTimeCheck(sides, copies, clocks);
   const sentNames = new Set(copies.map(({ name }) => name));
   const moved = all
-    .filter(isMisplaced)
+    .filter(needsNewTime)
     .filter(({ name }) => !sentNames.has(name) && isUnchanged(sides, name))
     .map(({ name, senderMs }) => ({ name, senderMs, hasNewContents: false }));
-  const anchors = all.filter((anchor) => !isMisplaced(anchor));
+  const anchors = all.filter((anchor) => !needsNewTime(anchor));
   const touched = moved.map(({ name }) => remote.entries.get(name)!);
-  return { ...planTimes([...moved, ...liftEdits(sides, copies, moved)], anchors), touched };
+  return { ...planTimes([...moved, ...postdateEdits(sides, copies, moved)], anchors), touched };
 }
 
 function toCopy(
@@ -92,7 +92,7 @@ function isReverted({ base, remote }: UploadSides, name: string): boolean {
  * current time, so the files that are newer than it must follow. And a file in the node's future would
  * stay newer than every edit.
  */
-function createMisplacedCheck(
+function createNewTimeCheck(
   sides: UploadSides,
   copies: readonly TimedCopy[],
   { remoteNowMs }: Clocks,
@@ -117,7 +117,7 @@ function isUnchanged({ base, local, remote }: UploadSides, name: string): boolea
 }
 
 /** Makes each edit that has an old time newer than the `moved` files, which may be built from its previous version. */
-function liftEdits(
+function postdateEdits(
   sides: UploadSides,
   copies: readonly TimedCopy[],
   moved: readonly TimedCopy[],

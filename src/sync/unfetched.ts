@@ -19,21 +19,21 @@ export async function markUnfetched(prepared: PreparedWorkspace, node: string): 
   await writeFile(`${prepared.recordDirectory}/${FILE_NAME}`, text).catch(() => {});
 }
 
-/** Removes the mark of the workspace that has this lock file, if there is one. */
+/** Removes the sentinel file of the workspace that has this lock file, if there is one. */
 export function clearUnfetched(lockPath: string): void {
   rmSync(`${locateWorkspaceRecord(lockPath)}/${FILE_NAME}`, { force: true });
 }
 
-/** Names each of a project's marked workspaces once, because its node may be gone for good. */
+/** Warns about a project's unfetched workspaces, only once, as a node may be gone for good. */
 export function reportUnfetched(root: string, report: Reporter): void {
   const directory = locateWorkspaceRecords();
   for (const path of listIfExists(directory).map((key) => `${directory}/${key}/${FILE_NAME}`)) {
-    const mark = readJson(schema, path);
-    if (mark?.project !== root) continue;
-    const command = `dsh --sync -H ${quoteIfNeeded(mark.node)} true`;
+    const sentinel = readJson(schema, path);
+    if (sentinel?.project !== root) continue;
+    const command = `dsh --sync -H ${quoteIfNeeded(sentinel.node)} true`;
     report(
       'warning',
-      `an interrupted command may have left results on ${mark.node}, which this command will not see; to fetch them, run: ${command}`,
+      `an interrupted command may have left results on ${sentinel.node}, which this command will not see; to fetch them, run: ${command}`,
     );
     rmSync(path, { force: true });
   }

@@ -19,7 +19,7 @@ export interface UploadPlan extends UploadTimes {
   readonly directories: readonly string[];
   /** The edits that cannot be sent, each with the name on the node that must not be replaced. */
   readonly blocked: readonly { readonly name: string; readonly obstacle: string }[];
-  /** The unedited files in whose place the command will see something else. */
+  /** The unedited files that the command will see in another version, or not at all. */
   readonly divergedNames: readonly string[];
   /** What can be recorded without a transfer. */
   readonly updates: readonly BaseUpdate[];

@@ -92,7 +92,7 @@ async function fetchJob(
   }
 
   const commits = await checkCommits(session, record);
-  reportLeftovers(id, session.node, results, steps);
+  reportOmissions(id, session.node, results, steps);
   const lacksCommits = commits !== undefined && !commits.isFetched;
   if (lacksCommits) printDiagnostic(commits.message);
   printSummary(readRecord(id));
@@ -187,7 +187,7 @@ function hasDeferred(steps: readonly InstallStep[]): boolean {
 }
 
 /** Names the job's changes that the local directory does not show. */
-function reportLeftovers(
+function reportOmissions(
   id: string,
   node: string,
   results: JobResults,

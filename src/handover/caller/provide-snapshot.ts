@@ -11,10 +11,10 @@ import { identify } from '../paths.ts';
 import { nameEnvironments, type Snapshot } from '../snapshot.ts';
 import { checkUnchanged } from './chain.ts';
 import { isBelow, listNodeDirectories } from './locations.ts';
-import { describeNamesakes } from './namesakes.ts';
 import type { HandoverRecord, SnapshotManifest } from './records.ts';
 import { checkImports, checkReferences } from './references.ts';
 import type { HandoverSession } from './session.ts';
+import { describeUnsharedPaths } from './unshared-paths.ts';
 import { listMoves, type Upload, uploadEnvironments, uploadProject } from './upload.ts';
 
 /** How a job uses its snapshot. */
@@ -93,8 +93,8 @@ async function printNotices(
   if (omitted) {
     notify(`not copying what git ignores: ${omitted}; to copy a path anyway, add --include PATH`);
   }
-  const namesakes = await describeNamesakes(session, request, snapshot);
-  if (namesakes) notify(namesakes);
+  const unshared = await describeUnsharedPaths(session, request, snapshot);
+  if (unshared) notify(unshared);
 }
 
 async function createRemoteSnapshot(

@@ -119,12 +119,12 @@ function expectsLocalhost({ localhostLists, localhostVariable }: Request): boole
 /**
  * Submits the job with a new snapshot, or with that of the jobs that it waits for.
  *
- * @param obstacle Why the inactive virtualenvs must be skipped, if that is known.
+ * @param skipReason Why the inactive virtualenvs must be skipped, if that is known.
  */
 async function submit(
   session: HandoverSession,
   { request, launch, dependency, target, probe, planning }: Preparation,
-  obstacle: string | undefined,
+  skipReason: string | undefined,
 ): Promise<void> {
   const { node } = session;
   const required = await planning;
@@ -135,7 +135,7 @@ async function submit(
   }
 
   const complete = (snapshot: Snapshot): Promise<Snapshot> =>
-    addInactiveVirtualenvs(session, request, snapshot, obstacle ?? mismatch);
+    addInactiveVirtualenvs(session, request, snapshot, skipReason ?? mismatch);
   const minimumId = findUnusedJobNumber(node);
   const submission = { ...(await toSubmission(request, launch, dependency)), minimumId };
   const firstId = await findChain(session, submission);

@@ -17,7 +17,7 @@ import { listEnvironment, NOT_IN_ENVIRONMENT, type Snapshot } from '../snapshot.
 import type { SnapshotManifest } from './records.ts';
 import type { HandoverSession } from './session.ts';
 
-/** A local tree, and its place on the node. */
+/** A local tree, and its destination on the node. */
 export type Upload = Tree & Copy;
 
 /** The upload of an inactive virtualenv has failed, so a submission without it may succeed. */

@@ -11,13 +11,13 @@ import type { HandoverSession } from './session.ts';
 /**
  * Returns the snapshot with each of these that will work on the node. The others get a notice.
  *
- * @param obstacle Why none can be copied, if that is already known.
+ * @param skipReason Why none can be copied, if that is already known.
  */
 export async function addInactiveVirtualenvs(
   session: HandoverSession,
   request: Request,
   snapshot: Snapshot,
-  obstacle: string | undefined,
+  skipReason: string | undefined,
 ): Promise<Snapshot> {
   const { root } = snapshot.project;
   const names = listVirtualenvs(root).filter(
@@ -26,7 +26,7 @@ export async function addInactiveVirtualenvs(
   let result = snapshot;
   for (const name of names) {
     try {
-      if (obstacle) throw new Error(obstacle);
+      if (skipReason) throw new Error(skipReason);
       const candidate = addVirtualenv(result, name);
       await checkLastVirtualenv(session, request, candidate);
       result = candidate;

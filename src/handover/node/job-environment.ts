@@ -123,7 +123,10 @@ function createSearchPath(
   return [...first, ...listNodeSearchPath(login, systemDirectories)].join(':');
 }
 
-/** Makes the programs fail, because the search would otherwise continue to a namesake on this node. */
+/**
+ * Creates a directory of placeholders that fail, and returns it. The search would otherwise
+ * continue to this node's programs of the same names.
+ */
 function createPlaceholders(snapshot: string, programs: readonly string[]): string {
   // The jobs of a chain may have different search paths.
   const directory = join(snapshot, `../../placeholders/${randomName(8)}`);

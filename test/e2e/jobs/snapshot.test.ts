@@ -1,4 +1,4 @@
-/** Tests what a handed-over job finds: the project's shape, the node's login, and the node's namesakes. */
+/** Tests what a handed-over job finds: the project's shape, and the node's login and own files. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { useLaptop } from '../../fixtures/laptop.ts';
 
@@ -227,7 +227,7 @@ ${script}`),
     });
   });
 
-  describe("names the node's namesakes", () => {
+  describe("names the paths that refer to the node's own files", () => {
     async function readNotice(script: string): Promise<string[]> {
       const { status, stderr } = await run(PROJECT + script);
       expect(status, stderr).toBe(0);

@@ -53,7 +53,7 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
 
     // The node has forgotten its IDs and its profile, but the new job gets neither the old ID nor the home.
     const next =
-      await check(`cd ~/app; job=$(dsh --detach=pod --sh 'echo $DSH_SNAPSHOT >place'); echo $job
+      await check(`cd ~/app; job=$(dsh --detach=pod --sh 'echo $DSH_SNAPSHOT >path'); echo $job
       dshctl logs -f $job; $S pwd; dshctl clean pod:1; dshctl uninstall`);
     expect(next.stdout).toMatch(
       /^pod:2 \/workspace\/dsh-workspaces\/\S+ deleted the snapshot of pod:1 /,

@@ -126,9 +126,9 @@ async function syncSafely(world: World, sync: Sync): Promise<Outcome> {
 
   if (outcome === 'conflict') expect(local).toEqual(localBefore);
   if (sync.type === 'collect') expect(node).toEqual(nodeBefore);
-  const diverted = world.readKept('conflicts');
+  const setAside = world.readKept('conflicts');
   for (const [name, content] of subtract(nodeBefore, node)) {
-    const hasReached = world.seenLocally.has(`${name} ${content}`) || diverted.includes(content);
+    const hasReached = world.seenLocally.has(`${name} ${content}`) || setAside.includes(content);
     expect(hasReached, `the node's ${name} has reached the caller`).toBe(true);
   }
   for (const [name, content] of subtract(localBefore, local)) {
@@ -143,11 +143,11 @@ async function syncSafely(world: World, sync: Sync): Promise<Outcome> {
 
 function checkComplete(world: World, { type }: Sync): void {
   const [local, node] = [world.read(world.project), world.read(world.node)];
-  const diverted = world.readKept('conflicts');
+  const setAside = world.readKept('conflicts');
   if (type === 'prepare') expect(subtract(local, node), 'not sent').toEqual(new Map());
   for (const [name, content] of subtract(node, local)) {
     // The node's .gitignore is that of the last upload.
-    if (diverted.includes(content) || (world.hasIgnored && name.startsWith('d/'))) continue;
+    if (setAside.includes(content) || (world.hasIgnored && name.startsWith('d/'))) continue;
     expect(type, `the deletion of ${name} was sent`).toBe('collect');
     expect(world.seenLocally, `${name} was fetched`).toContain(`${name} ${content}`);
   }

@@ -105,8 +105,8 @@ function planTimes(changes: { local?: Entry; remote?: Entry; remoteSeconds?: num
     { base, local, absentNames: [], includedNames: [], lateEdits: [], remote, isShared: false },
     clocks,
   );
-  const inPlace = touched.map(({ name }) => name).join('');
-  return [[...times].map(([name, { type }]) => `${name}:${type}`).join(' '), inPlace];
+  const touchedNames = touched.map(({ name }) => name).join('');
+  return [[...times].map(([name, { type }]) => `${name}:${type}`).join(' '), touchedNames];
 }
 
 function file(name: string, version: string, size = 0): Entry {

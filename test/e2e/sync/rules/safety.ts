@@ -12,7 +12,7 @@ export const safety: SyncCase[] = [
     /you changed e after the command started.*; touch/,
   ],
   [
-    'a conflict diverts all results',
+    'a conflict sets all results aside',
     `echo old | tee e >f; start 'echo theirs | tee e f >g'; echo mine >e; finish
     cat e f; ls g; cat $(conflicts)/{e,f,g}; $S cat e f; $S ls`,
     '1 mine old theirs theirs theirs mine old e f main.sh',
@@ -260,7 +260,7 @@ export const concurrency: SyncCase[] = [
     '125 1 mine theirs',
   ],
   [
-    'all report a conflict that diverts their results',
+    'all report a conflict that sets their results aside',
     `start :
     { until on_pod 'test -e ready'; do :; done; echo mine >e; echo; } | $S --sh 'echo again >e; touch ready; read x'; echo $?; finish`,
     '1 1',

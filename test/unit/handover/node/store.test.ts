@@ -9,9 +9,9 @@ const volume = createTemporaryDirectory();
 
 test.each([
   ['the variable', '/data', volume, '/data'],
-  ['the last place, if the variable is unset', '', volume, volume],
-  ['the last place, if the variable is relative', 'data', volume, volume],
-  ['the default, if that place is gone', '', `${volume}/gone`, ''],
+  ['the last directory, if the variable is unset', '', volume, volume],
+  ['the last directory, if the variable is relative', 'data', volume, volume],
+  ['the default, if that directory is gone', '', `${volume}/gone`, ''],
   ['the default at first', '', '', ''],
 ])('chooses %s', (_, variable, last, expected) => {
   expect(chooseDataHome(variable, last)).toBe(expected);

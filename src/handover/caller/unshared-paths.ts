@@ -1,4 +1,4 @@
-/** Names the paths that will mean the node's files, where the user may expect the local ones. */
+/** Warns about paths that refer to the node's own files, where the user may expect local ones. */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, resolve } from 'node:path';
@@ -28,7 +28,7 @@ const HOME_EXPANSION = /(?:(?<![\w/.~-])~|\$HOME"?|\$\{HOME\}"?)(?=\/)/g;
 const DELIMITERS = String.raw`\s:,;'"|&<>()=`;
 
 /** Returns the notice, or undefined if there is nothing to say. Script files are not read. */
-export async function describeNamesakes(
+export async function describeUnsharedPaths(
   session: HandoverSession,
   request: Request,
   snapshot: Snapshot,
