@@ -12,18 +12,22 @@ import { findProgram } from '../os/processes/program-search.ts';
 /** The attributes by which two nodes can tell that they have the same file. */
 export interface PathIdentity {
   readonly realPath: string;
-  /** Names the filesystem uniquely among all machines. Undefined if the boot ID is unknown. */
+  /**
+   * An ID of the filesystem that is unique among all machines. Undefined if the boot ID is unknown.
+   */
   readonly filesystemId: string | undefined;
-  /** In decimal, like the next field, because JSON has no 64-bit integers. */
+  /**
+   * The inode number. It is in decimal, like the next field, because JSON has no 64-bit integers.
+   */
   readonly inode: string;
   readonly ctimeNs: string;
-  /** See `findServerPath`. */
+  /** The file's path on its file server, from `findServerPath`. */
   readonly serverPath: string | undefined;
   /** Whether the file is on a network filesystem, if that is known. */
   readonly isNetwork: boolean | undefined;
 }
 
-/** The kernel's BINPRM_BUF_SIZE. */
+/** The maximum length of a `#!` line, which is the kernel's BINPRM_BUF_SIZE. */
 const SHEBANG_BYTES_MAX = 256;
 const KERNEL_PATH = /^\/(?:dev|proc|sys)(?:\/|$)/;
 

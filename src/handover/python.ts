@@ -6,7 +6,7 @@ import { runProgram } from '../os/processes/child-process.ts';
 import { findProgram } from '../os/processes/program-search.ts';
 import { findRealPath } from '../project/listing.ts';
 
-/** What an interpreter reports about itself. */
+/** The description that an interpreter gives of itself. */
 export interface Python {
   readonly program: string;
   /** The major and minor version, on which installed packages depend. */
@@ -19,10 +19,16 @@ export interface Python {
   readonly editables: readonly string[];
 }
 
-/** Their `run` activates the project's environment, and so also works in front of dsh. */
+/**
+ * The project managers whose `run` activates the project's environment, and so also works in front
+ * of dsh.
+ */
 export const LAUNCHERS = ['uv', 'pixi', 'poetry'];
 
-/** The first line keeps the project's modules from shadowing the standard library's. */
+/**
+ * The script that prints an interpreter's description as JSON. The first line keeps the project's
+ * modules from shadowing the standard library's.
+ */
 const SCRIPT = `import sys; sys.path[:] = paths = [path for path in sys.path if path]
 import glob, json, os
 origins = [json.load(open(name)) for path in paths

@@ -24,7 +24,7 @@ interface IndexEntry extends GitEntry {
 }
 
 interface Repository {
-  /** Empty before the first commit. */
+  /** The commit of HEAD. Empty before the first commit. */
   readonly commit: string;
   /** The full name of the branch. Empty if HEAD is detached. */
   readonly branch: string;
@@ -35,9 +35,11 @@ interface Repository {
 const SUBMODULE_MODE = '160000';
 const REGULAR_FILE_MODE = /^100/;
 const SKIP_WORKTREE_TAG = 'S';
-/** With these settings, the index stays valid in a copy that keeps only sizes and modification times. */
+/**
+ * The settings that keep the index valid in a copy that keeps only sizes and modification times.
+ */
 const CONFIG = '[core]\n\tcheckStat = minimal\n\ttrustctime = false\n';
-/** Lets the user fetch a commit that the job has made on no branch. */
+/** The setting that lets the user fetch a commit that the job has made on no branch. */
 const UPLOAD_CONFIG = '[uploadpack]\n\tallowAnySHA1InWant = true\n';
 const SHA256_CONFIG = '\trepositoryformatversion = 1\n[extensions]\n\tobjectformat = sha256\n';
 
@@ -87,7 +89,10 @@ function readRepository(root: string): Repository {
   };
 }
 
-/** A record has fields that are separated by spaces, then a tab, and then the name. */
+/**
+ * Splits a record of git into its fields and the name. Spaces separate the fields, and a tab
+ * precedes the name.
+ */
 function splitRecord(record: string): string[] {
   const tab = record.indexOf('\t');
   return [...record.slice(0, tab).split(' '), record.slice(tab + 1)];
@@ -145,7 +150,10 @@ function sumObjectSizes(root: string, ids: readonly string[]): number {
   return sizes.reduce((sum, size) => sum + Number(size), 0);
 }
 
-/** `git init` would use the formats of the local git, which the node's may not know. */
+/**
+ * Writes the repository's HEAD, branch and configuration. `git init` would use the formats of the
+ * local git, which the node's may not know.
+ */
 function writeFiles(path: string, project: Tree, { commit, branch, index }: Repository): void {
   const isSha256 = (commit || index[0]?.id)?.length === 64;
   const files = {
@@ -163,8 +171,9 @@ function writeFiles(path: string, project: Tree, { commit, branch, index }: Repo
 }
 
 /**
- * Keeps the ignored names that the snapshot has from looking untracked. The rule may be in the user's
- * configuration, or match only a directory, which an environment no longer is.
+ * Returns the patterns for `info/exclude`, which keep the snapshot's ignored files from looking
+ * untracked. The rule may be in the user's configuration, or match only a directory, which an
+ * environment no longer is.
  */
 function listExcludePatterns(project: Tree): string[] {
   const [omitted, directories] = [new Set(listOmitted(project)), new Set(project.directories)];
@@ -173,7 +182,10 @@ function listExcludePatterns(project: Tree): string[] {
     .map((name) => `/${name.replaceAll(/[\\*?[ ]/g, '\\$&').replaceAll('\n', '?')}`);
 }
 
-/** The pack has a fixed name, so that rsync can use that of an earlier snapshot as its basis. */
+/**
+ * Writes the objects to a pack. It has a fixed name, so that rsync can use that of an earlier
+ * snapshot as its basis.
+ */
 function writePack(root: string, path: string, ids: readonly string[]): void {
   const pack = `${path}/objects/pack/pack-snapshot.pack`;
   const file = openSync(pack, 'w');
@@ -186,7 +198,10 @@ function writePack(root: string, path: string, ids: readonly string[]): void {
   runGit(root, ['index-pack', pack], { env: isolate(root, path) });
 }
 
-/** The user's own index file may refer to other files, and name untracked ones. */
+/**
+ * Builds a new index, and throws if it would report other modifications than the user's. The user's
+ * own index file cannot be copied, because it may refer to other files, and name untracked ones.
+ */
 function writeIndex({ root, links }: Tree, path: string, index: readonly IndexEntry[]): void {
   const env = isolate(root, path);
   const records = index.map(({ mode, id, stage, name }) => `${mode} ${id} ${stage}\t${name}`);

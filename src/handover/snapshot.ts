@@ -17,9 +17,9 @@ import { inspectPython, type Python, readActivatedPrefix } from './python.ts';
 /** The local files of a job. */
 export interface Snapshot {
   readonly project: Tree;
-  /** Each one follows those that it may depend on. */
+  /** The environments, each after those that it may depend on. */
   readonly environments: readonly Tree[];
-  /** How many of them are active. The job can do without the later ones. */
+  /** The number of active environments, which come first. The job can do without the later ones. */
   readonly activeCount: number;
   /** The command's own interpreter, or else that of the active environment. */
   readonly python: Python | undefined;
@@ -28,9 +28,15 @@ export interface Snapshot {
   readonly policy: AccessCheck;
 }
 
-/** conda's base environment contains the other environments and the package cache. */
+/**
+ * The pattern of the directories that are not part of an environment. conda's base environment
+ * contains the other environments and the package cache.
+ */
 export const NOT_IN_ENVIRONMENT = /^(?:envs|pkgs|conda-bld)$/;
-/** Merely using an environment changes its bytecode, so that is no part of its version. */
+/**
+ * The pattern of the names that do not count toward an environment's version. That includes
+ * bytecode, which merely using an environment changes.
+ */
 const UNVERSIONED = new RegExp(`${NOT_IN_ENVIRONMENT.source}|__pycache__$`);
 
 /** Lists the project and the active environments. Rejects if they exceed DSH_SNAPSHOT_LIMIT. */
@@ -70,7 +76,10 @@ function listActivePrefixes(python: Python | undefined): string[] {
   return [...prefixes];
 }
 
-/** A virtualenv also needs the installation from which it was made, unless that is the system's. */
+/**
+ * Returns the installation from which a virtualenv was made, which it also needs, unless that is
+ * the system's.
+ */
 function listBasePrefixes({ base }: Python): string[] {
   return isSystemPath(base) ? [] : [resolve(base)];
 }
@@ -84,7 +93,10 @@ export function listEnvironment(prefix: string): Tree {
   return createTree(prefix, { entries, directories: [], ignored: [] });
 }
 
-/** A plain copy of an environment would not work, so each one is either linked or left empty. */
+/**
+ * Selects the project's files. A plain copy of an environment among them would not work, so each
+ * one is either linked or left empty.
+ */
 function planProject(includedPaths: readonly string[], environments: readonly Tree[]): Tree {
   const root = findProjectRoot();
   const prefixes = environments.map((each) => each.root);
@@ -120,7 +132,7 @@ function leaveEmpty({ entries, directories, ignored }: Selection, top: string): 
   };
 }
 
-/** Keeps an environment such as .venv reachable under its name. */
+/** Adds a link that keeps an environment such as .venv reachable under its name. */
 function linkEnvironment(selection: Selection, root: string, name: string): Selection {
   return {
     entries: [...selection.entries, { name, kind: 'link', size: 0, version: `${root}/${name}` }],

@@ -1,7 +1,9 @@
 /** Tells which of the caller's environment variables a handed-over job does not get. */
 import { isSessionVariable } from '../core/session-variables.ts';
 
-/** Like the session variables, these describe an account on one host. */
+/**
+ * The pattern of the variables that describe an account on one host, as the session variables do.
+ */
 const ACCOUNT_VARIABLE =
   /^(?:HOME|USER|LOGNAME|SHELL|TMPDIR|XDG_\w+_HOME|DSH_(?:JOB_STORE|HOLDS_CPUS))=/;
 

@@ -21,9 +21,15 @@ export interface CommonState {
 
 /** A remote change that has been reported to the user instead of being installed. */
 export interface Rejection {
-  /** Undefined for a removal. The rejection ends when the remote file changes again. */
+  /**
+   * The rejected version, or undefined for a removal. The rejection ends when the remote file
+   * changes again.
+   */
   readonly remoteVersion: string | undefined;
-  /** After a `conflict` or a refusal, `directory` has a copy. What was `skipped` cannot be copied. */
+  /**
+   * The reason for the rejection. After a `conflict` or a refusal, `directory` has a copy. What was
+   * `skipped` cannot be copied.
+   */
   readonly reason: 'conflict' | 'refused' | 'skipped';
   readonly directory?: string;
 }
@@ -39,13 +45,16 @@ export interface PendingCopy {
 /** A change to what is known about one name. It supersedes a pending copy of that name. */
 export type BaseUpdate = { readonly name: string } & (
   | { readonly type: 'begin'; readonly copy: PendingCopy }
-  /** The pending copy has not taken effect. */
+  /** The cancellation of a pending copy that has not taken effect. */
   | { readonly type: 'cancel' }
   | { readonly type: 'agree'; readonly state: CommonState }
   | { readonly type: 'reject'; readonly rejection: Rejection }
-  /** The rejection is out of date. */
+  /** The removal of a rejection that is out of date. */
   | { readonly type: 'expire' }
-  /** Afterward, a file of that name counts as new on whichever side has it. */
+  /**
+   * The removal of the name from the base. Afterward, a file of that name counts as new on
+   * whichever side has it.
+   */
   | { readonly type: 'forget' }
 );
 
@@ -56,7 +65,7 @@ export interface StoredBase {
   readonly pending: readonly (readonly [string, PendingCopy])[];
 }
 
-/** How a remote listing differs from the base. */
+/** The differences between a remote listing and the base. */
 export interface RemoteChanges {
   /** The new and changed entries. */
   readonly changes: readonly Entry[];

@@ -4,10 +4,13 @@
  */
 import { dirname } from 'node:path';
 
-/** What a transfer is about to do to one local file. */
+/** The change that a transfer is about to make to one local file. */
 export interface FileUpdate {
   readonly name: string;
-  /** `create` also covers a file whose local copy is empty. `extend` only appends to the copy. */
+  /**
+   * The kind of change. `create` also covers a file whose local copy is empty. `extend` only
+   * appends to the copy.
+   */
   readonly effect: 'create' | 'extend' | 'replace' | 'remove';
   /** Whether the download may be incomplete. */
   readonly isChanging: boolean;

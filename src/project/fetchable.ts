@@ -3,7 +3,10 @@ import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
 import type { Entry } from './listing.ts';
 
 const FORBIDDEN_NAME = /(?:^|\/)(?:\.{0,2}|\.git[. ]*|git~1|\.dsh-fetch-\w+)(?:\/|$)|\0/i;
-/** Matches the names that rsync 3.5 requests, and then rejects as unrequested, which ends the transfer. */
+/**
+ * The pattern of the names that rsync 3.5 requests, and then rejects as unrequested, which ends the
+ * transfer.
+ */
 const ESCAPED_WILDCARD = /\\[*?[\]]/;
 /** The longest name to request. rsync 3.5 also fails on lists with several names of over 2 KiB. */
 const NAME_BYTES_MAX = 2000;

@@ -11,7 +11,10 @@ export interface GitOptions extends SpawnSyncOptions {
   readonly mayFindNothing?: boolean;
 }
 
-/** A repository's configuration may name programs in the project, which a node can change. */
+/**
+ * The options that keep git from running hooks or a file monitor. A repository's configuration may
+ * name programs in the project, which a node can change.
+ */
 const NO_PROGRAMS = ['-c', 'core.fsmonitor=', '-c', 'core.hooksPath=/dev/null'];
 
 /**
@@ -35,7 +38,7 @@ export function runGit(cwd: string, args: readonly string[], options: GitOptions
   throw new Error(`git: ${message || 'killed'}`);
 }
 
-/** Like `runGit`, for a command whose records end with NUL. */
+/** Runs git like `runGit`, and splits its output into the records that end with NUL. */
 export function listGit(cwd: string, args: readonly string[], options?: GitOptions): string[] {
   return runGit(cwd, args, options).split('\0').slice(0, -1);
 }

@@ -7,7 +7,7 @@ import { explainSkip, toLocalLinkText } from './fetchable.ts';
 import { type Entry, formatNonFileDigest, isAtOrBelow, listAncestors } from './listing.ts';
 import { type Conflict, type Listing, type Reconciliation, reconcile } from './reconcile.ts';
 
-/** What the node has changed, which is untrusted. Each map and set is keyed by the name of an entry. */
+/** The node's changes, which are untrusted. Each map and set is keyed by the name of an entry. */
 export interface Results extends RemoteChanges {
   /** The absolute path of the project's copy on the node. */
   readonly remoteRoot: string;
@@ -18,20 +18,23 @@ export interface Results extends RemoteChanges {
   readonly deferredNames: ReadonlySet<string>;
 }
 
-/** What the target has under the names of the results. */
+/** The target's entries under the names of the results. */
 export interface TargetListing {
-  /** Includes their ancestors, and the children of the directories that may have to go. */
+  /**
+   * The local entries, including their ancestors, and the children of the directories that may have
+   * to go.
+   */
   readonly local: Listing;
-  /** Why the node may not change or remove a name. */
+  /** The reason why the node may not change or remove a name. */
   readonly refusals: ReadonlyMap<string, string>;
-  /** Why a name could not be read. */
+  /** The reason why a name could not be read. */
   readonly readErrors: ReadonlyMap<string, string>;
 }
 
 /** The state of both sides. */
 export type Listings = Results & TargetListing;
 
-/** What to do about one result. `digest` identifies its contents. */
+/** The action to take for one result. `digest` identifies its contents. */
 export type InstallStep = { readonly entry: Entry } & (
   | {
       readonly action: 'install';
@@ -43,20 +46,31 @@ export type InstallStep = { readonly entry: Entry } & (
       /** The modification time, if it is not the node's. */
       readonly timeNs?: bigint;
     }
-  /** The local file already has these contents, and gets at most a new modification time. */
+  /**
+   * A result whose contents the local file already has, so that it gets at most a new modification
+   * time.
+   */
   | { readonly action: 'touch'; readonly digest: string; readonly timeNs?: bigint }
-  /** The contents are unknown. Either they can be installed, or they can at best match. */
+  /**
+   * A result whose contents are unknown. Either they can be installed, or they can at best match.
+   */
   | { readonly action: 'download' | 'compare' }
-  /** This file or one beside it is being written, so nothing changes until a later transfer. */
+  /** A result that waits for a later transfer, because it or a file beside it is being written. */
   | { readonly action: 'defer' }
-  /** The node has removed the local `entry`. It is kept if it is needed, or if `reason` forbids that. */
+  /**
+   * A local `entry` that the node has removed. It is kept if it is needed, or if `reason` forbids
+   * that.
+   */
   | { readonly action: 'remove' }
   | { readonly action: 'keep'; readonly reason?: string | undefined }
-  /** A `conflict` prevents all other steps. A result that is refused could be copied elsewhere. */
+  /**
+   * A result that is not installed. A `conflict` prevents all other steps. A result that is refused
+   * could be copied elsewhere.
+   */
   | { readonly action: 'conflict' | 'refuse' | 'skip'; readonly reason: string }
 );
 
-/** The steps in their order, and what can be recorded without any. */
+/** The steps in their order, and the updates of the base that need no step. */
 export interface InstallPlan {
   readonly steps: readonly InstallStep[];
   readonly updates: readonly BaseUpdate[];

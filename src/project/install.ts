@@ -27,16 +27,18 @@ export interface InstallResult {
   readonly error?: Error | undefined;
 }
 
-/** What all steps of one installation need. */
+/** The state that all steps of one installation share. */
 export interface Installation extends Pick<Listings, 'base' | 'local'> {
   readonly staging: Staging;
   /** The directory that gets the removed files, which need not exist. */
   readonly trash: string;
-  /** Whether it gets removed links too. They hold no data, unless the user has made them. */
+  /**
+   * Whether removed links go to the trash too. They hold no data, unless the user has made them.
+   */
   readonly trashesLinks?: boolean | undefined;
 }
 
-/** A step has failed because of the target, so another target may work. */
+/** The error for a step that has failed because of the target, so another target may work. */
 export class InstallError extends Error {}
 
 type Step<Action> = Extract<InstallStep, { action: Action }>;
@@ -117,7 +119,9 @@ function touch(
   return getStableVersion(readEntry(target, name)!);
 }
 
-/** Like `mkdir -p`, but never follows a symbolic link. */
+/**
+ * Creates the directories that an entry needs, like `mkdir -p`, but never follows a symbolic link.
+ */
 function createDirectories(target: string, entry: Entry): void {
   for (const name of listRequiredDirectories(entry)) {
     const local = readEntry(target, name);

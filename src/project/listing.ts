@@ -23,17 +23,23 @@ export type Entry = Infer<typeof entrySchema>;
 /** The schema of `Entry`. */
 export const entrySchema = v.object({
   name: v.pipe(v.string(), v.maxLength(1 << 16)),
-  /** `other` covers devices, sockets, pipes, unreadable directories and names that are not UTF-8. */
+  /**
+   * The file type. `other` covers devices, sockets, pipes, unreadable directories and names that
+   * are not UTF-8.
+   */
   kind: v.picklist(['file', 'directory', 'link', 'other']),
   size: v.number(),
-  /** Changes whenever the file does. For a symbolic link, this is its text. */
+  /** A string that changes whenever the file does. For a symbolic link, this is its text. */
   version: v.string(),
 });
 
 /** The most that any filesystem rounds a timestamp by. */
 const TIME_RESOLUTION_MS_MAX = 2000;
 
-/** This suffices for about half a million directories. */
+/**
+ * The limit on the total length of the names in `listAllAncestors`. It suffices for about half a
+ * million directories.
+ */
 const ANCESTOR_CHARACTERS_MAX = 32 << 20;
 const EXECUTABLE_SUFFIX = ' executable';
 
@@ -186,7 +192,7 @@ export function listAllAncestors(names: Iterable<string>): Set<string> {
   return ancestors;
 }
 
-/** Like `join`, but many times faster, because both names must be normalized. */
+/** Joins two normalized names. It is many times faster than `join`, which also normalizes them. */
 export function joinName(directory: string, name: string): string {
   return directory === '.' ? name : `${directory}/${name}`;
 }

@@ -38,9 +38,9 @@ export interface Source extends RemoteChanges {
 
 /** The local state that belongs to one source and one target. The caller must have locked it. */
 export interface ReceiverState extends Pick<Installation, 'trash' | 'trashesLinks'> {
-  /** Has no pending downloads (`settleDownloads`). */
+  /** The current base, which must have no pending downloads (`settleDownloads`). */
   readonly base: Base;
-  /** If other sources have the same target, an existing path whose lock lets one at a time change it. */
+  /** An existing path to lock while the target changes, if other sources have the same target. */
   readonly lockPath?: string;
   /** Replaces the stored base durably. */
   save(base: Base): void;
@@ -99,7 +99,10 @@ async function compareSides(source: Source, target: Target, base: Base): Promise
   return { ...listings, remoteDigests: new Map(digests) };
 }
 
-/** Defers the signals that would otherwise leave the staging directory behind. */
+/**
+ * Calls `use` with the staging directory, and then removes it. Defers the signals that would
+ * otherwise leave it behind.
+ */
 async function withStaging(
   staging: Staging,
   use: () => Promise<InstallResult>,

@@ -12,7 +12,10 @@ import {
   listAncestors,
 } from './listing.ts';
 
-/** What one side has. It must include the ancestors and children of the entries that may be replaced. */
+/**
+ * The contents of one side. It must include the ancestors and children of the entries that may be
+ * replaced.
+ */
 export interface Listing {
   readonly entries: ReadonlyMap<string, Entry>;
   /** The known contents. A file with a new version and no digest differs from everything. */
@@ -37,9 +40,15 @@ export interface Conflict {
   readonly obstacle?: Entry;
 }
 
-/** What makes both sides equal. Removals come before copies, and children before their directory. */
+/**
+ * The changes that make both sides equal. Removals come before copies, and children before their
+ * directory.
+ */
 export interface Reconciliation {
-  /** A copy may have the contents that its receiver already has, if only its times or mode are new. */
+  /**
+   * The entries to upload. A copy may have the contents that its receiver already has, if only its
+   * times or mode are new.
+   */
   readonly uploads: readonly Entry[];
   readonly downloads: readonly Entry[];
   readonly localRemovals: readonly Entry[];
@@ -48,11 +57,13 @@ export interface Reconciliation {
   readonly conflicts: readonly Conflict[];
   /** The local changes that would overwrite what only the remote side has. */
   readonly blockedUploads: readonly Conflict[];
-  /** What can be recorded without a transfer. */
+  /** The updates of the base that need no transfer. */
   readonly updates: readonly BaseUpdate[];
 }
 
-/** One name's three states. A digest is undefined if there is no such file. */
+/**
+ * The base, local and remote states of one name. A digest is undefined if there is no such file.
+ */
 interface Comparison {
   readonly name: string;
   readonly local: Entry | undefined;
@@ -62,7 +73,10 @@ interface Comparison {
   readonly remoteDigest: string | undefined;
 }
 
-/** An upload or a download of a missing file is a removal. */
+/**
+ * The direction in which a name's state is copied. An upload or a download of a missing file is a
+ * removal.
+ */
 type Direction = 'upload' | 'download' | 'conflict' | 'none';
 
 /** Returns the changes that make both sides equal, without losing a change on either. */
@@ -133,7 +147,7 @@ function compare({ base, local, remote }: Sides, name: string): Comparison {
   };
 }
 
-/** Decides which side's state of one name wins. */
+/** Returns the direction in which one name's state is copied. */
 function chooseDirection(base: Base, comparison: Comparison): Direction {
   const { name, local, remote, baseDigest, localDigest, remoteDigest } = comparison;
   if (!local && !remote) return 'none';
@@ -156,7 +170,10 @@ function chooseDirection(base: Base, comparison: Comparison): Direction {
   return 'conflict';
 }
 
-/** Decides for a name whose contents are equal on both sides, but which one side may have touched. */
+/**
+ * Chooses the direction for a name whose contents are equal on both sides, but which one side may
+ * have touched.
+ */
 function chooseMetadataDirection(base: Base, comparison: Comparison): Direction {
   const { name, local, remote, localDigest } = comparison;
   if (local!.kind !== 'file') return 'none';
@@ -213,8 +230,9 @@ function planChanges(
 }
 
 /**
- * Returns the displaced names that can go. A directory goes only with all that it contains. Python's
- * cache and empty directories outside of `names` do not keep it, and are returned along with it.
+ * Returns the displaced names that can be removed. A directory is removed only with all that it
+ * contains. Python's cache and empty directories outside of `names` do not keep it, and are
+ * returned along with it.
  */
 function selectRemovable(
   displaced: ReadonlySet<string>,

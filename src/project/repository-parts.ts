@@ -6,10 +6,13 @@ import { basename, dirname } from 'node:path';
 import { type InstallStep, selectEntries, selectNames } from './install-plan.ts';
 import { joinName, listAllAncestors } from './listing.ts';
 
-/** Why such a result is refused. */
+/** The reason for refusing such a result. */
 export const REPOSITORY_REASON = 'git would take its directory for a repository';
 
-/** Some filesystems ignore case. The source is `is_git_directory` in git's setup.c. */
+/**
+ * The pattern of the names that make up a repository. It ignores case, as some filesystems do. The
+ * source is `is_git_directory` in git's setup.c.
+ */
 const PART = /^(?:HEAD|objects|refs|commondir)$/i;
 
 /**

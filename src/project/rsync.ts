@@ -11,18 +11,21 @@ import { FILTER_SCRIPT, type FilteredLogin } from '../ssh/filtered-login.ts';
 export interface RsyncPeer extends FilteredLogin {
   /** Whether to show progress if stderr is a terminal. */
   readonly showsProgress?: boolean;
-  /** Receives the progress of a long transfer instead, such as `45% (1.23G)`, every few seconds. */
+  /**
+   * Receives the progress of a long transfer instead of stderr, such as `45% (1.23G)`, every few
+   * seconds.
+   */
   onProgress?(text: string): void;
 }
 
-/** What to copy. `names` are relative to the directories `from` and `to`. */
+/** The files to copy. `names` are relative to the directories `from` and `to`. */
 interface FileList {
   readonly names: readonly string[];
   readonly from: string;
   readonly to: string;
 }
 
-/** A signal has stopped a transfer, so no further one should start. */
+/** The error for a transfer that a signal has stopped, so no further one should start. */
 export class InterruptedError extends Error {
   constructor() {
     super('interrupted');
@@ -106,7 +109,10 @@ async function runRsync(
   throw new Error(`the transfer with ${host.name} failed: ${findCause(stderr)}`);
 }
 
-/** Each report becomes a line of its own, so the intervals grow. */
+/**
+ * Passes rsync's progress to `onProgress`. The intervals grow, because each report becomes a line
+ * of its own.
+ */
 function relayProgress(output: Readable, onProgress: (text: string) => void): void {
   let intervalMs = progressIntervalMs.min;
   let dueMs = performance.now() + intervalMs;

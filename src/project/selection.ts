@@ -30,7 +30,10 @@ interface Child {
   readonly isDirectory: boolean;
 }
 
-/** Repositories, the remains of a killed fetch, and other snapshots. */
+/**
+ * The pattern of the names that are never copied: repositories, the remains of a killed fetch, and
+ * other snapshots.
+ */
 const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|dsh-snapshots\/\w+\/[\da-f]{12}-[^/]+)(?:\/|$)/;
 
 /** Returns the root of the enclosing git repository, or else the working directory. */
@@ -90,7 +93,9 @@ function listIncluded(root: string, path: string): Entry[] {
   return listTree(root, isDirectory ? `${name}/` : name, SKIPPED);
 }
 
-/** Each nested repository has its own rules. */
+/**
+ * Selects the files below `top` that git does not ignore. Each nested repository has its own rules.
+ */
 function selectUnignored(root: string, top: string): Selection {
   if (!existsSync(`${root}/${top}/.git`)) return selectWithoutGit(root);
 

@@ -5,7 +5,7 @@ import type { Tree } from './tree.ts';
 
 type SizedTree = Pick<Tree, 'root' | 'entries'>;
 
-/** Files exceed DSH_SNAPSHOT_LIMIT. */
+/** The error for files that exceed DSH_SNAPSHOT_LIMIT. */
 export class SizeLimitError extends Error {}
 
 const DEFAULT_LIMIT = '16G';
@@ -48,7 +48,10 @@ export function readListingLimitBytes(): number {
   return Math.max(readSizeLimitBytes(), parseSizeBytes(DEFAULT_LIMIT)!) * LISTING_SHARE;
 }
 
-/** Names the largest parts. A part is an environment, or an entry at the top of the project. */
+/**
+ * Describes the largest parts, with their sizes. A part is an environment, or an entry at the top
+ * of the project.
+ */
 function describeLargestParts(project: SizedTree, environments: readonly SizedTree[]): string {
   const sizes = new Map(environments.map(({ root, entries }) => [root, sumSizes(entries)]));
   for (const { name, size } of project.entries) {

@@ -11,7 +11,7 @@ import type { Staging } from './staging.ts';
 
 /** A local directory that gets results. */
 export interface Target {
-  /** Free of symbolic links. */
+  /** The directory's path, free of symbolic links. */
   readonly path: string;
   readonly policy: AccessCheck;
   /** Returns the reason for each planned step that must be refused, beyond what `policy` forbids. */
@@ -35,7 +35,7 @@ interface Reader {
   readonly listedNames: Set<string>;
 }
 
-/** Why the export policy refuses a result. */
+/** The reason for a result that the export policy refuses. */
 export const PROTECTED_REASON = 'it is protected';
 
 /**
@@ -74,7 +74,7 @@ export function listTarget(
   return { local: { entries, digests, pinnedNames }, refusals, readErrors };
 }
 
-/** Descends toward `name` without following a symbolic link. */
+/** Adds `name` and its ancestors to the listing, without following a symbolic link. */
 function addName(reader: Reader, name: string): void {
   for (const ancestor of listAncestors(name)) {
     if (addEntry(reader, ancestor)?.kind !== 'directory') return;
@@ -99,7 +99,10 @@ function addChildren(reader: Reader, name: string): void {
   reader.listedNames.add(name);
 }
 
-/** Reads an entry only once, because its digest belongs to that version. */
+/**
+ * Adds an entry to the listing, and returns it. It is read only once, because its digest belongs to
+ * that version.
+ */
 function addEntry({ root, entries }: Reader, name: string): Entry | undefined {
   const entry = entries.get(name) ?? readEntry(root, name);
   if (entry) entries.set(name, entry);

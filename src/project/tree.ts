@@ -8,7 +8,7 @@ import type { Selection } from './selection.ts';
 
 /** A directory to copy. */
 export interface Tree extends Selection {
-  /** Free of symbolic links. */
+  /** The directory's path, free of symbolic links. */
   readonly root: string;
   /** The root as the user's variables spell it. */
   readonly alias: string;
@@ -44,7 +44,7 @@ export function selectSendable(
   return { entries: sendable, notices };
 }
 
-/** Omits one that has vanished, or whose name is not UTF-8. */
+/** Returns a directory's entry, or none if it has vanished or its name is not UTF-8. */
 function readDirectory(root: string, name: string): Entry[] {
   const entry = readEntry(root, name);
   return entry?.kind === 'directory' ? [entry] : [];

@@ -6,7 +6,10 @@ import { basename } from 'node:path';
 
 /** A descriptor or memory map through which a process can write to a file. */
 export interface Writer {
-  /** Relative to /proc, such as `812/fd/3` or `812/map_files/7f10c000-7f10d000`. */
+  /**
+   * The path of its link, relative to /proc, such as `812/fd/3` or
+   * `812/map_files/7f10c000-7f10d000`.
+   */
   readonly link: string;
   /** The absolute path by which that process knows the file. */
   readonly path: string;
@@ -21,9 +24,12 @@ export interface WriterMatch {
   readonly procFiles: readonly string[];
 }
 
-/** An entry of /proc/PID/fdinfo with O_WRONLY or O_RDWR. It has `ino` since Linux 5.14. */
+/**
+ * The pattern of an entry of /proc/PID/fdinfo with O_WRONLY or O_RDWR. It has `ino` since Linux
+ * 5.14.
+ */
 const WRITABLE_DESCRIPTOR = /^flags:\t[0-7]*[12]\nmnt_id:\t\d+\nino:\t(\d+)$/gm;
-/** A line of /proc/PID/maps for a writable, shared map. */
+/** The pattern of a line of /proc/PID/maps for a writable, shared map. */
 const WRITABLE_MAP = /^[\da-f-]+ .w.s \S+ \S+ (\d+)/gm;
 
 /**

@@ -92,7 +92,10 @@ function checkComplete(directory: string, { remoteRoot, changes }: ConflictManif
   throw new Error(`${directory} no longer has ${names}; put that back, or copy the rest yourself`);
 }
 
-/** Adds what must change for the results to fit: their directories, and the local files in their way. */
+/**
+ * Adds the changes that the results imply: creating their parent directories, and removing the
+ * local files in their way.
+ */
 function addImpliedChanges(
   root: string,
   { remoteRoot, changes, removals }: ConflictManifest,
@@ -146,7 +149,10 @@ function createSource(
   };
 }
 
-/** Names the local changes beside the replaced files. They may belong to those, as a journal does. */
+/**
+ * Warns about local changes next to the replaced files, because they may belong to those files, as
+ * a journal does.
+ */
 function reportNeighbors(
   { root, repositories, base, changes }: ConflictManifest,
   steps: readonly InstallStep[],

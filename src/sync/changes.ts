@@ -19,7 +19,9 @@ import type { Comparison } from './comparison.ts';
 import { findExcluded } from './file-set.ts';
 import type { RemoteListing } from './remote-listing.ts';
 
-/** How a workspace differs from its base. `changes` and `removals` are in the copied set. */
+/**
+ * The differences between a workspace and its base. `changes` and `removals` are in the copied set.
+ */
 export interface Changes extends RemoteChanges {
   readonly ignoredRemovals: readonly string[];
   /** The ignored files that a command has written, or the top of the ignored directory around them. */
@@ -83,7 +85,9 @@ export function getKind({ digest }: CommonState): Entry['kind'] {
   return digest === DIRECTORY_DIGEST ? 'directory' : 'file';
 }
 
-/** Names the ignored paths that are new, because they may hold checkpoints. Updates the record. */
+/**
+ * Reports the ignored paths that are new, because they may hold checkpoints. Updates the record.
+ */
 export function reportIgnoredPaths(
   { workspace, record, local, report }: Comparison,
   ignoredPaths: readonly string[],

@@ -9,15 +9,15 @@ import { formatBatches, formatCommand } from './shell-session.ts';
 import type { NewTime } from './timestamps.ts';
 import type { UploadPlan } from './upload-plan.ts';
 
-/** Absolute paths on the node. */
+/** The absolute paths on the node that a commit uses. */
 export interface CommitPaths {
-  /** Has the files to install. */
+  /** The directory that holds the files to install. */
   readonly staging: string;
-  /** Gets the plan's trashed files, and does not exist yet. */
+  /** The directory for the plan's trashed files, which does not exist yet. */
   readonly trash: string;
 }
 
-/** For more files than this, it is faster to flush their whole filesystem. */
+/** The most files to flush one by one. For more, flushing their whole filesystem is faster. */
 const SYNCED_FILES_MAX = 50;
 const SEPARATOR = String.raw`printf 'separator\0'`;
 

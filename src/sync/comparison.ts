@@ -1,4 +1,4 @@
-/** What the steps of one synchronization share. */
+/** Defines the state that the steps of one synchronization share. */
 import type { AccessCheck } from '../export-policy/path-access.ts';
 import type { Base } from '../project/base.ts';
 import type { Listing } from '../project/reconcile.ts';
@@ -9,7 +9,7 @@ import type { SyncRecord } from './record.ts';
 import type { RemoteListing } from './remote-listing.ts';
 import type { Workspace } from './workspace.ts';
 
-/** Both sides, locked and listed. */
+/** The project and its workspace, both locked and listed. */
 export interface Comparison<Local extends FileSet = FileSet> extends CommandContext {
   readonly workspace: Workspace;
   readonly record: SyncRecord;
@@ -17,7 +17,7 @@ export interface Comparison<Local extends FileSet = FileSet> extends CommandCont
   readonly remote: RemoteListing;
 }
 
-/** What depends on the command that the files are copied for. */
+/** The settings of the command that the files are copied for. */
 export interface CommandContext {
   /** Whether other commands are running in the workspace. */
   readonly isShared: boolean;
@@ -25,12 +25,12 @@ export interface CommandContext {
   readonly includes: readonly Include[];
   readonly givenNames: readonly string[];
   readonly policy: AccessCheck;
-  /** `DEVICE INODE` of each file that dsh's own output goes to. */
+  /** The `DEVICE INODE` of each file that dsh's own output goes to. */
   readonly outputFiles: readonly string[];
   readonly report: Reporter;
 }
 
-/** Both sides after a fetch, as the pure planners of an upload see them. */
+/** The state of both sides after a fetch, as the pure planners of an upload see them. */
 export interface UploadSides {
   readonly base: Base;
   /** The files, links and directories that the workspace should have. */

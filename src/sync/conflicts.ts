@@ -8,7 +8,7 @@ import { readProjectRecord, updateProjectRecord } from './project-record.ts';
 import type { Reporter } from './protocol.ts';
 import { locateManifest } from './state-paths.ts';
 
-/** What a fetch would have needed to install the results in a conflict's directory. */
+/** The information needed to install the results in a conflict's directory. */
 export interface ConflictManifest extends RemoteChanges {
   readonly root: string;
   readonly repositories: readonly string[];
@@ -42,7 +42,7 @@ export function resolveConflict(root: string, directory: string): void {
   }));
 }
 
-/** Says, once for each conflict on any node, that a command is about to use the local files. */
+/** Warns, once for each conflict on any node, that a command is about to use the local files. */
 export function reportUnresolved(root: string, report: Reporter): void {
   for (const { directory, names } of readProjectRecord(root).conflicts) {
     report(

@@ -14,14 +14,20 @@ import { applyUpdates, saveRecord } from './record.ts';
 import { recordSkips, setAsideConflict, setAsideRefused } from './set-aside.ts';
 import { createSource } from './source.ts';
 
-/** `conflict` means that the project is unchanged, and that the results are in another directory. */
+/**
+ * The outcome of a fetch. `conflict` means that the project is unchanged, and that the results are
+ * in another directory.
+ */
 export type FetchOutcome = 'unchanged' | 'changed' | 'conflict';
 
-/** What one fetch is to do. `removals` are those of a command. */
+/** The changes that one fetch is to apply. `removals` are those of a command. */
 interface Fetch extends RemoteChanges {
   /** The files that have disappeared from the node while no command ran. */
   readonly lostNames: readonly string[];
-  /** If false, a conflict is an error, and is left for a running command to report. */
+  /**
+   * Whether this fetch may report a conflict. If not, a conflict is an error, and is left for a
+   * running command to report.
+   */
   readonly mayReportConflict: boolean;
 }
 
@@ -60,7 +66,10 @@ export async function fetchChanges(
   return steps.length > 0 ? 'changed' : 'unchanged';
 }
 
-/** Calls `receive`. If the results exceed the size limit, it still receives the included ones, and then throws. */
+/**
+ * Receives the results, subject to the size limit. If they exceed it, it still receives the
+ * included ones, and then throws.
+ */
 async function receiveWithinLimit(
   comparison: Comparison,
   fetch: Fetch,

@@ -21,10 +21,10 @@ import { isIncluded } from './include-plan.ts';
 import { readPathStatus } from './includes.ts';
 import type { ListingScope, RemoteListing } from './remote-listing.ts';
 
-/** What decides, along with the ignore rules, whether a name is in the set. */
+/** The copied set: the data that decides, along with the ignore rules, whether a name is copied. */
 export interface FileSet extends ListingScope {
   readonly root: string;
-  /** Files that are in the set, among them all that git tracks. */
+  /** The files that are known to be in the set, including all that git tracks. */
   readonly names: ReadonlySet<string>;
 }
 

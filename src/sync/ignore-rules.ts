@@ -1,6 +1,9 @@
 /** Compares two versions of a .gitignore file. This file touches no filesystem. */
 
-/** Newer versions of git disregard a very large file, and with it all its rules. */
+/**
+ * The size of the largest ignore file whose rules certainly apply. Newer versions of git disregard
+ * a very large file, and with it all its rules.
+ */
 export const IGNORE_FILE_BYTES_MAX = 1 << 20;
 
 /**

@@ -2,7 +2,7 @@
 import { isWithin } from '../core/text/path.ts';
 import type { Include } from './project-record.ts';
 
-/** What the project has at a path. `link` also covers a path that leads through one. */
+/** The status of a path in the project. `link` also covers a path that leads through one. */
 export type PathStatus = 'present' | 'missing' | 'link';
 
 /** The paths that are included from now on, and what has changed. */

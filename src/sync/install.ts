@@ -27,9 +27,9 @@ import { findWideningSteps } from './widening.ts';
 export interface Destination extends DownloadContext {
   readonly root: string;
   readonly policy: AccessCheck;
-  /** The tops of its repositories. */
+  /** The top-level directories of its repositories. */
   readonly repositories: readonly string[];
-  /** Which replaced files go to the trash. `larger` means those that a smaller one replaces. */
+  /** The replaced files that go to the trash. `larger` means those that a smaller one replaces. */
   readonly keeps: 'none' | 'larger' | 'all';
   /** The local files that stay, although the node has lost them. */
   readonly lostNames: readonly string[];

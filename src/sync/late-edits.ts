@@ -30,8 +30,8 @@ export function findLateEdits(
 }
 
 /**
- * Lets later uploads date some edits after the results. dsh does not change their local times, so it
- * asks the user to.
+ * Records edits that were made while a command ran, so that later uploads date them after its
+ * results. dsh does not change their local times, so it asks the user to.
  */
 export function recordLateEdits(
   root: string,

@@ -1,7 +1,8 @@
 /**
- * Saves a node from sending what it has sent before. Both sides keep the last output of each listing,
- * and the node sends the difference. Hashes verify the old copies and the result, so either side's
- * files may be missing, torn or out of date, and need neither locks nor flushes.
+ * Caches a workspace's listings, so that a node need not send them again. Both sides keep the last
+ * output of each listing, and the node sends the difference. Hashes verify the old copies and the
+ * result, so either side's files may be missing, torn or out of date, and need neither locks nor
+ * flushes.
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -51,7 +52,7 @@ export class ListingCache {
     return readJson(extentSchema, `${this.#directory}/extent`) ?? { tops: [], parents: [] };
   }
 
-  /** Remembers a listing's extent, as a guess for the next one. */
+  /** Saves a listing's extent, as a guess for the next one. */
   saveExtent(extent: ListingExtent): void {
     this.#write('extent', Buffer.from(JSON.stringify(extent)));
   }
@@ -116,7 +117,10 @@ export type ListingExtent = Infer<typeof extentSchema>;
 
 const extentSchema = v.object({ tops: v.array(v.string()), parents: v.array(v.string()) });
 
-/** About 200 files. Sending fewer takes less time than the processes that compute a difference. */
+/**
+ * The size of the smallest listing to cache, which is about 200 files. Sending fewer takes less
+ * time than the processes that compute a difference.
+ */
 const CACHED_BYTES_MIN = 32_000;
 
 /** The last field of a listing whose script has succeeded. */

@@ -17,11 +17,11 @@ import {
   type TimedCopy,
 } from './timestamps.ts';
 
-/** What the times of one download depend on. */
+/** The inputs that are needed to choose the modification times of one download. */
 export interface DownloadContext {
   /** The node's time when it was listed. */
   readonly remoteNowMs: number;
-  /** `DEVICE INODE` of each file that dsh's own output goes to. */
+  /** The `DEVICE INODE` of each file that dsh's own output goes to. */
   readonly outputFiles: readonly string[];
   readonly report: Reporter;
 }

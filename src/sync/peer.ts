@@ -4,7 +4,7 @@ import type { RsyncPeer } from '../project/rsync.ts';
 import type { Reporter, SyncRequest } from './protocol.ts';
 import { formatCommand } from './shell-session.ts';
 
-/** Returns the way to a request's node. */
+/** Returns the rsync peer that reaches a request's node. */
 export function createPeer(request: SyncRequest, report: Reporter): RsyncPeer {
   const { node, destination, remoteShell, clientEnvironment, leaseMs } = request;
   const options = [

@@ -1,4 +1,7 @@
-/** What dsh remembers about a project for all of its nodes. It is not in the project, where a node could change it. */
+/**
+ * Stores a project's state that applies to all nodes. The record is not in the project, where a
+ * node could change it.
+ */
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { orUndefined } from '../core/result.ts';
 import { withLock } from '../os/blocking-calls.ts';
@@ -30,11 +33,17 @@ export interface LateEdit {
 /** A path that `--include` has added to the copied set. */
 export interface Include {
   readonly name: string;
-  /** Random. It tells a workspace that a path has been included again since its last command. */
+  /**
+   * A random ID, which tells a workspace that a path has been included again since its last
+   * command.
+   */
   readonly id: string;
   /** The ssh destination of the command that has added it. */
   readonly destination: string;
-  /** What the project last had. If a `present` path is missing, the user has deleted it. */
+  /**
+   * The path's last known state in the project. If a `present` path is missing, the user has
+   * deleted it.
+   */
   readonly state: 'expected' | 'present' | 'removed';
 }
 

@@ -14,11 +14,11 @@ export interface SyncRequest {
   readonly includedPaths: readonly string[];
   /** The command's rules of the export policy. */
   readonly rules: readonly string[];
-  /** `DEVICE INODE` of each file that the command's output goes to. */
+  /** The `DEVICE INODE` of each file that the command's output goes to. */
   readonly outputFiles: readonly string[];
   /** The `lockPath` of each workspace in which a command is running. */
   readonly busyLockPaths: readonly string[];
-  /** Absent before the command. Afterward, this is what the first request has returned. */
+  /** The workspace to fetch from, as the first request returned it. Absent before the command. */
   readonly prepared?: PreparedWorkspace | undefined;
 }
 
@@ -30,7 +30,7 @@ export interface PreparedWorkspace {
   readonly repositories: readonly string[];
   /** The command's working directory on the node. */
   readonly directory: string;
-  /** Each spelling of the project's path, with the path of its copy. */
+  /** The path mappings: each spelling of the project's path, with the path of its copy. */
   readonly moves: readonly (readonly [from: string, to: string])[];
   /** The names in the project of the request's `includedPaths`. */
   readonly givenNames: readonly string[];
@@ -41,7 +41,10 @@ export interface PreparedWorkspace {
   readonly start: StartState;
 }
 
-/** What a workspace was like when a command started, to detect what has happened to it meanwhile. */
+/**
+ * The state of a workspace when a command started, used to detect what has happened to it
+ * meanwhile.
+ */
 export interface StartState {
   readonly lastConflict: string;
   readonly marker: string;
@@ -50,16 +53,16 @@ export interface StartState {
 /** A line on the program's stdout. The last one for each request is `done` or `error`. */
 export type SyncEvent = { readonly kind: Severity; readonly message: string } | SyncOutcome;
 
-/** How a request has ended. After an error that `isNodeSpecific`, another node may still work. */
+/** The outcome of a request. After an error that `isNodeSpecific`, another node may still work. */
 export type SyncOutcome =
   | { readonly kind: 'done'; readonly prepared: PreparedWorkspace }
   | { readonly kind: 'error'; readonly message: string; readonly isNodeSpecific: boolean };
 
 /**
- * `-q` hides a `notice`, but not a `warning`. After a `failure`, the command must not appear to have
- * succeeded.
+ * The severity of a message. `-q` hides a `notice`, but not a `warning`. After a `failure`, the
+ * command must not appear to have succeeded.
  */
 export type Severity = 'notice' | 'warning' | 'failure';
 
-/** Receives lines for the user. */
+/** A callback that shows a message to the user. */
 export type Reporter = (kind: Severity, message: string) => void;

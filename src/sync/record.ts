@@ -27,14 +27,16 @@ export interface SyncRecord {
   /** The project's included paths at the last upload, and those whose size the user has been told. */
   includes: readonly Include[];
   announcedIncludes: readonly Include[];
-  /** All paths that have ever been included here. Their files may exist nowhere else. */
+  /**
+   * All paths that have ever been included in this workspace. Their files may exist nowhere else.
+   */
   everIncludedNames: readonly string[];
   /** The workspace's last `openedSeconds` and `marker`. */
   openedSeconds: number;
   marker: string;
   /** Whether the workspace has gone back to an earlier state, and has not been fetched since. */
   isRestored: boolean;
-  /** How many commands have been started whose results have not been fetched. */
+  /** The number of started commands whose results have not been fetched. */
   pendingCommandCount: number;
   /** Whether the last fetch has left changes on the node, because a file was being written. */
   hasDeferredChanges: boolean;

@@ -16,7 +16,7 @@ import { readStatus, requestStatus, type StatusOutput } from './remote-status.ts
 import { formatBatches, type ShellSession } from './shell-session.ts';
 import type { Workspace } from './workspace.ts';
 
-/** What a workspace has, keyed by the names relative to the project. */
+/** The contents of a workspace, keyed by names relative to the project. */
 export interface RemoteListing {
   readonly entries: ReadonlyMap<string, Entry>;
   /** The directories that have contents which are not listed. */
@@ -27,9 +27,12 @@ export interface RemoteListing {
   readonly openNames: ReadonlySet<string>;
 }
 
-/** What a listing must cover, even in an ignored directory. */
+/** The paths that a listing must cover, even in an ignored directory. */
 export interface ListingScope {
-  /** The tops of the local repositories, starting with `.`. Without any, nothing is ignored. */
+  /**
+   * The top-level directories of the local repositories, starting with `.`. Without any, nothing is
+   * ignored.
+   */
   readonly repositories: readonly string[];
   /** The directories whose children are needed. */
   readonly parents: ReadonlySet<string>;
@@ -57,7 +60,7 @@ interface Description {
 }
 
 /**
- * Lets the node begin a listing while the caller lists its own files.
+ * Starts a listing on the node, which runs while the caller lists its own files.
  *
  * @param guess What it lacks takes further round trips, and what it has in excess is dropped.
  */
@@ -180,7 +183,7 @@ function parseDescription(fields: readonly string[]): Description {
   return { ...parseListing(fields.filter(isEntry)), writers };
 }
 
-/** Removes what find has reached through a link. */
+/** Removes the entries that find has reached through a link. */
 function removeUnreachable(entries: Map<string, Entry>): void {
   const isDirectory = (name: string): boolean => entries.get(name)?.kind === 'directory';
   for (const name of entries.keys()) {

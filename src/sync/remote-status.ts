@@ -9,7 +9,7 @@ import {
 import type { ListingCache } from './listing-cache.ts';
 import { formatCommand } from './shell-session.ts';
 
-/** What git says about a workspace. */
+/** The git status of a workspace. */
 export interface RemoteStatus {
   /** The local repositories, and those that commands have created in them. */
   readonly tops: readonly string[];
@@ -53,7 +53,10 @@ export async function requestStatus(
   return new Map(tops.map((top) => [top, linesByLabel.get(hashValue(top))!]));
 }
 
-/** Omits from each repository's lines what belongs to another one, or leads to one. */
+/**
+ * Parses the status of all repositories. It omits from each one's lines the names that belong to
+ * another repository, or lead to one.
+ */
 function parseStatus(output: StatusOutput, localTops: readonly string[]): RemoteStatus {
   const tops = new Set(localTops);
   const leading = new Set([...tops, ...listAllAncestors(tops)]);

@@ -18,13 +18,16 @@ export interface UploadTimes extends TimePlan {
   readonly touched: readonly Entry[];
 }
 
-/** Both sides' current time. */
+/** The current time on each side. */
 export interface Clocks {
   readonly localNowMs: number;
   readonly remoteNowMs: number;
 }
 
-/** Timestamps are coarse, so a file may be dated slightly later than its clock says. */
+/**
+ * The margin before a file counts as dated in the future. Timestamps are coarse, so a file may be
+ * dated slightly later than its clock says.
+ */
 const FUTURE_MARGIN_MS = 2000;
 
 /** Plans the times of the files that are sent. */

@@ -20,7 +20,10 @@ export interface StorageRemoval {
   readonly keptTrash?: string | undefined;
 }
 
-/** Waiting for a command would let it finish, but not fetch its results. */
+/**
+ * The script that locks a workspace for deletion, or fails at once if it is in use. Waiting for a
+ * command would let it finish, but not fetch its results.
+ */
 const LOCK = String.raw`if [ -e "$storage" ]; then
   lock_workspace "$storage"
   lock_storage 0

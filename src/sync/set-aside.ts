@@ -1,4 +1,7 @@
-/** Deals with the results that cannot go into the project: copies them elsewhere, or leaves them on the node. */
+/**
+ * Handles the results that cannot go into the project: copies them elsewhere, or leaves them on the
+ * node.
+ */
 import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import {
@@ -24,7 +27,10 @@ import { applyUpdates } from './record.ts';
 import { createSource } from './source.ts';
 import { locateConflicts } from './state-paths.ts';
 
-/** How much of a name a message shows, so that the agent does not truncate the reason after it. */
+/**
+ * The most characters of a name that a message shows, so that the agent does not truncate the
+ * reason after it.
+ */
 const NAME_CHARACTERS_MAX = 200;
 
 /**

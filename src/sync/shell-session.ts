@@ -16,27 +16,35 @@ export interface ShellSession {
    * @throws A `NodeError` with the last line of stderr, if the shell exits, or prints too much.
    */
   run(script: string): Promise<string[]>;
-  /** Like `run`, but returns one character for each byte, instead of decoding UTF-8. */
+  /**
+   * Runs a script like `run`, but returns one character for each byte, instead of decoding UTF-8.
+   */
   runBinary(script: string): Promise<string[]>;
-  /** Lets the shell exit. */
+  /** Closes the shell's input, so that it exits. */
   close(): void;
 }
 
 /** A failure on the node or on the way to it, which another node may not have. */
 export class NodeError extends Error {}
 
-/** A node's output would take too much memory. */
+/** The error for a node's output that would take too much memory. */
 export class ListingSizeError extends NodeError {
   override message =
     'the workspace has too many files to list; make git ignore some, or raise DSH_SNAPSHOT_LIMIT';
 }
 
-/** This many paths of the maximum length still fit into one command line. */
+/**
+ * The most paths to pass to one command. This many of the maximum length still fit into a command
+ * line.
+ */
 const OPERANDS_MAX = 250;
 
-/** Roughly what a parsed field takes in memory, besides its characters. */
+/** The approximate memory use of a parsed field, besides its characters. */
 const FIELD_OVERHEAD_BYTES = 96;
-/** Far more than any name has. Processing a name takes time and memory for each of its parts. */
+/**
+ * The maximum length of a field, which is far more than any name has. Processing a name takes time
+ * and memory for each of its parts.
+ */
 const FIELD_CHARACTERS_MAX = 1 << 20;
 
 /** Starts the shell, without waiting for the node. */

@@ -12,7 +12,7 @@ import { listChangingFiles, readRemoteDigests } from './remote-listing.ts';
 import type { Workspace } from './workspace.ts';
 
 const MEASURING_INTERVAL_MS_MIN = 50;
-/** Measuring a large download takes at most this share of the time. */
+/** The largest share of the time to spend on measuring a download. */
 const MEASURING_SHARE_MAX = 0.1;
 
 /** Returns the source of some of a workspace's changes. */

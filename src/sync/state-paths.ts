@@ -1,5 +1,5 @@
 /**
- * Names what `dsh --sync` keeps in the caller's state directory:
+ * Defines the paths of the files that `dsh --sync` keeps in the caller's state directory:
  *
  *     workspaces/KEY/record    the record of a workspace (`record.ts`)
  *     workspaces/KEY/base.NAME the base that the record names

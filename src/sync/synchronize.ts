@@ -32,7 +32,10 @@ export interface SendableProject extends Project<LocalFiles> {
   select(): LocalFiles;
 }
 
-/** How often to start again because a running command has changed a file that was to be replaced. */
+/**
+ * The most attempts at an upload. It starts again if a running command has changed a file that was
+ * to be replaced.
+ */
 const ATTEMPTS_MAX = 3;
 
 /**
@@ -131,7 +134,7 @@ function announceWorkspace(
   }
 }
 
-/** Names the remembered paths that are about to go to this node for the first time. */
+/** Reports the remembered paths that are about to go to this node for the first time. */
 function announceIncludes(comparison: Comparison<LocalFiles>): void {
   const { workspace, record, local, includes, givenNames, report } = comparison;
   const announced = includes.filter((include) => hasInclude(record.announcedIncludes, include));
@@ -170,7 +173,7 @@ async function awaitClockTick(workspace: Workspace): Promise<void> {
   if (Number.isInteger(workspace.openedSeconds)) await sleep(1000);
 }
 
-/** Names the paths of `--include` that the node lacks, because they may be mistyped. */
+/** Reports the paths of `--include` that the node lacks, because they may be mistyped. */
 function reportMissingIncludes({ givenNames, remote, report }: Comparison): void {
   for (const name of givenNames) {
     if (name === '.' || remote.entries.has(name)) continue;

@@ -26,7 +26,7 @@ export interface Anchor {
 export type NewTime =
   /** The receiver's current time, minus a few milliseconds at most. */
   | { readonly type: 'current'; readonly ageUs: number }
-  /** Exactly the time of the receiver's file `name`, before it is replaced. */
+  /** The exact time of the receiver's file `name`, before it is replaced. */
   | { readonly type: 'anchor'; readonly name: string }
   | { readonly type: 'absolute'; readonly timeUs: number };
 
@@ -38,11 +38,12 @@ export interface TimePlan {
 }
 
 /**
- * How far the current times are spread, which leaves room for later files between them. They lie in
- * the past, so that whatever is written next is newer. No copy is as short as this.
+ * The interval over which the current times are spread, which leaves room for later files between
+ * them. They lie in the past, so that whatever is written next is newer. No copy is as short as
+ * this.
  */
 const CURRENT_WINDOW_US = 2000;
-/** How far the files that are older than all anchors are spread. */
+/** The interval over which the files that are older than all anchors are spread. */
 const OLDEST_WINDOW_US = 1_000_000;
 
 /**

@@ -6,7 +6,7 @@ import type { UploadSides } from './comparison.ts';
 import { isIncluded } from './include-plan.ts';
 import { type Clocks, planUploadTimes, type UploadTimes } from './remote-times.ts';
 
-/** What to do on the node. */
+/** The changes to make on the node. */
 export interface UploadPlan extends UploadTimes {
   /** The node's entries to delete first. Children precede their directory. */
   readonly removals: readonly Entry[];
@@ -21,7 +21,7 @@ export interface UploadPlan extends UploadTimes {
   readonly blocked: readonly { readonly name: string; readonly obstacle: string }[];
   /** The unedited files that the command will see in another version, or not at all. */
   readonly divergedNames: readonly string[];
-  /** What can be recorded without a transfer. */
+  /** The updates of the base that need no transfer. */
   readonly updates: readonly BaseUpdate[];
 }
 

@@ -14,7 +14,7 @@ import { IGNORE_FILE_BYTES_MAX, keepsIgnoring } from './ignore-rules.ts';
 
 const IGNORE_REASON = 'that change could stop git from ignoring a file';
 const SETTINGS_REASON = 'git reads its settings or ignore rules from that file';
-/** Like the kernel's limit. */
+/** The most symbolic links to follow in one path, as in the kernel. */
 const LINKS_MAX = 40;
 
 /**

@@ -10,24 +10,28 @@ import { formatCommand, NodeError, type ShellSession } from './shell-session.ts'
 /** A workspace that no other transfer is using. */
 export interface Workspace {
   readonly peer: RsyncPeer;
-  /** Has the functions of `workspace.sh`, and is in `root`. */
+  /** The remote shell, which has the functions of `workspace.sh` and runs in `root`. */
   readonly shell: ShellSession;
-  /** Runs listings in `shell`. */
+  /** The cache through which listings run in `shell`. */
   readonly cache: ListingCache;
   /** The absolute path of the project's copy. */
   readonly root: string;
   /** The file that commands lock. A workspace that is created again gets another one. */
   readonly lockPath: string;
-  /** When the workspace was opened this time and the time before, in seconds on the node's clock. */
+  /**
+   * The times of this and the previous opening of the workspace, in seconds on the node's clock.
+   */
   readonly openedSeconds: number;
   readonly previouslyOpenedSeconds: number;
-  /** Changes whenever dsh finds the project's directory missing, and creates it again. */
+  /**
+   * A token that changes whenever dsh finds the project's directory missing, and creates it again.
+   */
   readonly marker: string;
   /** Whether any command was running in the workspace when it was opened. */
   readonly isInUse: boolean;
 }
 
-/** The way to a node. */
+/** The means of access to a node. */
 export type NodeAccess = Pick<Workspace, 'peer' | 'shell' | 'cache'>;
 
 /**

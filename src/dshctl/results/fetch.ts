@@ -73,7 +73,10 @@ export async function fetchResults(
   return status;
 }
 
-/** Returns false if some of the job's work stays on the node. Throws on a conflict. */
+/**
+ * Fetches one job's results. Returns false if some of its work stays on the node. Throws on a
+ * conflict.
+ */
 async function fetchJob(
   session: HandoverSession,
   record: HandoverRecord,
@@ -186,7 +189,7 @@ function hasDeferred(steps: readonly InstallStep[]): boolean {
   return steps.some(({ action }) => action === 'defer');
 }
 
-/** Names the job's changes that the local directory does not show. */
+/** Reports the job's changes that the local directory does not show. */
 function reportOmissions(
   id: string,
   node: string,

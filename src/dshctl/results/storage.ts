@@ -10,7 +10,7 @@ import { failureReason, type Host, runOnHost } from '../../ssh/remote-command.ts
 import { type RemoteShell, splitRemoteShellCommand } from '../../ssh/shell-options.ts';
 import { removeWorkspace, type StorageRemoval } from '../../sync/removal.ts';
 
-/** Deleting millions of files takes a while. */
+/** The time limit for a deletion. It is long, because there may be millions of files. */
 const TIMEOUT_MS = 3_600_000;
 
 /** Returns whether an argument of `dshctl clean` means storage rather than a job. */
@@ -75,7 +75,7 @@ function resolveStorageName(argument: string): string {
   return names.size === 1 ? [...names][0]! : argument;
 }
 
-/** Names each storage that this machine has used, without contacting any node. */
+/** Prints each storage that this machine has used, without contacting any node. */
 export function printKeptStorage(): void {
   const lines = listUsedHosts().flatMap(({ destination, storage }) => {
     if (!storage) return [];
@@ -86,7 +86,7 @@ export function printKeptStorage(): void {
   for (const line of new Set(lines.sort())) printLines([cleanText(line, Infinity)]);
 }
 
-/** Names each workspace for `dshctl uninstall`, which forgets them. */
+/** Prints each workspace for `dshctl uninstall`, which forgets them. */
 export function printKeptWorkspaces(): void {
   for (const { destination, storage } of listUsedHosts()) {
     if (!storage || !isWorkspace(storage.directory)) continue;

@@ -13,7 +13,7 @@ const responseSchema = v.union([
 
 /** The commits of a job that were not submitted. */
 export interface JobCommits {
-  /** Says how to get them, that they have arrived, or why they cannot be listed. */
+  /** A message that says how to get them, that they have arrived, or why they cannot be listed. */
   readonly message: string;
   /** Whether each has a branch in the local repository. */
   readonly isFetched: boolean;

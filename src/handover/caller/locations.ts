@@ -10,13 +10,19 @@ import type { Snapshot } from '../snapshot.ts';
 import type { HandoverSession } from './session.ts';
 import { comparePaths } from './shared-paths.ts';
 
-/** `system` is the node's counterpart of the file. Under a `missing` path, the node may have anything. */
+/**
+ * The source from which a job gets a path. `system` is the node's counterpart of the file. Under a
+ * `missing` path, the node may have anything.
+ */
 export type Location = 'copied' | 'shared' | 'system' | 'missing';
 
-/** Returns the location of a path. */
+/** A function that returns the location of a path. */
 export type Locator = (path: string) => Location;
 
-/** Asks the node about all `paths` in one request. The result takes no other path for shared. */
+/**
+ * Returns a locator, after asking the node about all `paths` in one request. The locator does not
+ * check whether any other path is shared.
+ */
 export async function queryLocations(
   session: HandoverSession,
   request: Request,

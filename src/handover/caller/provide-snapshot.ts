@@ -17,7 +17,7 @@ import type { HandoverSession } from './session.ts';
 import { describeUnsharedPaths } from './unshared-paths.ts';
 import { listMoves, type Upload, uploadEnvironments, uploadProject } from './upload.ts';
 
-/** How a job uses its snapshot. */
+/** The settings with which a job uses its snapshot. */
 export type SnapshotUse = Omit<Handover, 'submission' | 'launch'>;
 
 /**

@@ -17,11 +17,11 @@ import type { StoredBase } from '../../project/base.ts';
 import type { Tree } from '../../project/tree.ts';
 import type { SessionTarget } from './session.ts';
 
-/** What has been sent to the node for a snapshot. */
+/** The description of what has been sent to the node for a snapshot. */
 export interface SnapshotManifest {
   /** The local project. */
   readonly root: string;
-  /** Its copy on the node. */
+  /** The project's copy on the node. */
   readonly directory: string;
   /** The entries of that copy. The digest is empty for those that the node has created. */
   readonly submitted: readonly SubmittedFile[];
@@ -42,7 +42,7 @@ export interface SubmittedFile {
   readonly digest: string;
 }
 
-/** What has been transferred for a snapshot, in both directions. */
+/** The record of what has been transferred for a snapshot, in both directions. */
 export interface HandoverRecord extends SessionTarget, SnapshotManifest {
   /** The first job that has used the snapshot. */
   readonly id: string;

@@ -28,7 +28,10 @@ export interface JobResults extends Omit<Source, 'changes' | 'removals'> {
   readonly entries: readonly Entry[];
   /** The submitted files that the job has removed. */
   readonly removedNames: readonly string[];
-  /** Why each of these links cannot be fetched. `entries` omits them, so an earlier result of that name is removed. */
+  /**
+   * The links that cannot be fetched, each with the reason. `entries` omits them, so an earlier
+   * result of that name is removed.
+   */
   readonly skippedLinks: ReadonlyMap<string, string>;
 }
 

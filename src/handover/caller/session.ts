@@ -1,4 +1,7 @@
-/** One login to the node of a handed-over job, for requests (`../node/serve.ts`) and for rsync. */
+/**
+ * Manages one login to the node of a handed-over job, for requests (`../node/serve.ts`) and for
+ * rsync.
+ */
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
@@ -20,7 +23,7 @@ import type { Handlers } from '../node/serve.ts';
 export interface HandoverSession {
   readonly node: string;
   readonly peer: RsyncPeer;
-  /** Prints a notice. Absent with `-q`. */
+  /** The function that prints a notice. Absent with `-q`. */
   readonly notify: ((message: string) => void) | undefined;
   /** Sends a request, and throws a one-line error if it fails. Only one may be outstanding. */
   call<Op extends keyof Handlers>(

@@ -4,7 +4,10 @@ import type { Host } from '../../ssh/remote-command.ts';
 import { identify, type PathIdentity } from '../paths.ts';
 import type { HandoverSession } from './session.ts';
 
-/** What a node has at a path. A file that cannot be shown to be `shared` is `separate`. */
+/**
+ * The relation of a node's file to the local one at the same path. A file that cannot be shown to
+ * be `shared` is `separate`.
+ */
 export type Sharing = 'shared' | 'separate' | 'absent';
 
 /** Compares absolute paths with the node's, in one request. */

@@ -34,14 +34,16 @@ import { type HandoverSession, type SessionTarget, withSession } from './session
 import { VirtualenvError } from './upload.ts';
 import { addInactiveVirtualenvs } from './virtualenvs.ts';
 
-/** What stays the same if a submission is repeated. */
+/** The inputs that stay the same if a submission is repeated. */
 interface Preparation {
   readonly request: Request;
   readonly launch: Launch;
   readonly dependency: string;
   readonly target: SessionTarget;
   readonly probe: ReachabilityRequest;
-  /** Overlaps the login. Its errors surface where the result is needed. */
+  /**
+   * The snapshot, which is planned during the login. Its errors surface where the result is needed.
+   */
   readonly planning: Promise<Snapshot>;
 }
 

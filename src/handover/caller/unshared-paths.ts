@@ -16,7 +16,10 @@ import { OPTION_NAME } from './references.ts';
 import type { HandoverSession } from './session.ts';
 import { comparePaths } from './shared-paths.ts';
 
-/** Shells, desktops, editors and version managers set these for themselves, and not for the job. */
+/**
+ * The variables that shells, desktops, editors and version managers set for themselves, and not for
+ * the job.
+ */
 const TOOL_NAMES = `PATH PWD OLDPWD MANPATH INFOPATH FPATH HISTFILE ZDOTDIR ZSH PS1 PROMPT_COMMAND
   EDITOR VISUAL PAGER BROWSER GIT_ASKPASS GIT_EDITOR SSH_ASKPASS UV LESSOPEN LESSCLOSE LESSHISTFILE
   XML_CATALOG_FILES PYTHONSTARTUP BUNDLED_DEBUGPY_PATH`.split(/\s+/);
@@ -27,7 +30,10 @@ const TOOL_PREFIXES = `_ BASH_FUNC_ DSH_ ZSH_ XDG_ XCURSOR_ GDK_ GIO_ GNOME_ GSE
 const HOME_EXPANSION = /(?:(?<![\w/.~-])~|\$HOME"?|\$\{HOME\}"?)(?=\/)/g;
 const DELIMITERS = String.raw`\s:,;'"|&<>()=`;
 
-/** Returns the notice, or undefined if there is nothing to say. Script files are not read. */
+/**
+ * Returns a notice about the paths that refer to the node's own files, or undefined if there are
+ * none. Script files are not read.
+ */
 export async function describeUnsharedPaths(
   session: HandoverSession,
   request: Request,
@@ -84,7 +90,10 @@ function findHomePaths(text: string): string[] {
   return matches.map((path) => resolve(path));
 }
 
-/** PYENV_ROOT and the like name a hidden directory whose programs are in PATH, and so have placeholders. */
+/**
+ * Returns whether a path is a hidden directory that has a part of PATH, as with PYENV_ROOT. Its
+ * programs have placeholders, so it needs no notice.
+ */
 function isToolDirectory(path: string): boolean {
   return path.includes('/.') && searchPath.some((directory) => isWithin(directory, path));
 }

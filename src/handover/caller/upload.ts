@@ -20,7 +20,9 @@ import type { HandoverSession } from './session.ts';
 /** A local tree, and its destination on the node. */
 export type Upload = Tree & Copy;
 
-/** The upload of an inactive virtualenv has failed, so a submission without it may succeed. */
+/**
+ * The error for a failed upload of an inactive virtualenv, so a submission without it may succeed.
+ */
 export class VirtualenvError extends Error {}
 
 /** Sends the project, and returns what the node then has. Throws if a file changes meanwhile. */
@@ -54,7 +56,10 @@ function listCopyOptions({ basis }: Upload): string[] {
   return basis ? ['--checksum', `--copy-dest=${basis}`] : [];
 }
 
-/** Sends a repository if possible, and returns its commit. `.git` then counts as submitted, and is no result. */
+/**
+ * Sends a repository if possible, and returns its commit. `.git` then counts as submitted, so a
+ * fetch does not take it for a result.
+ */
 async function uploadRepository(
   session: HandoverSession,
   upload: Upload,
@@ -80,7 +85,7 @@ async function uploadRepository(
   return commit;
 }
 
-/** The directory is removed when this process exits, even if it is killed. */
+/** Creates a temporary directory that is removed when this process exits, even if it is killed. */
 async function createTemporaryDirectory(): Promise<string> {
   const path = mkdtempSync(`${tmpdir()}/dsh-repository-`);
   const argv = ['/bin/sh', '-c', 'read -r line; rm -rf "$0"', path];
@@ -122,7 +127,10 @@ export function listMoves(uploads: readonly (Tree & Pick<Copy, 'path'>)[]): Move
   );
 }
 
-/** Files that an earlier version has become hard links to those. */
+/**
+ * Uploads an environment. Files that are unchanged from an earlier version become hard links to its
+ * files. Throws if the environment changes meanwhile.
+ */
 async function sendEnvironment(
   session: HandoverSession,
   upload: Upload,

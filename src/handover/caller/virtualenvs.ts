@@ -9,7 +9,8 @@ import { checkImports, listLinkTargets } from './references.ts';
 import type { HandoverSession } from './session.ts';
 
 /**
- * Returns the snapshot with each of these that will work on the node. The others get a notice.
+ * Returns the snapshot with each inactive virtualenv that will work on the node. The others get a
+ * notice.
  *
  * @param skipReason Why none can be copied, if that is already known.
  */
@@ -52,7 +53,10 @@ async function checkLastVirtualenv(
   if (missing) throw new Error(`it links to ${missing}, which ${session.node} does not share`);
 }
 
-/** With a broken link to its interpreter, an activated virtualenv would silently run another Python. */
+/**
+ * Throws if the node lacks the system Python that a virtualenv is based on. With a broken link to
+ * its interpreter, an activated virtualenv would silently run another Python.
+ */
 async function checkSystemPython(
   { call, node }: HandoverSession,
   { program, version, base }: Python,

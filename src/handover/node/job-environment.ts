@@ -16,7 +16,10 @@ import { type Moves, relocate, relocatePath } from './relocation.ts';
 
 /** The caller's PATH. The login's PATH goes between the two parts. */
 export interface SearchPath {
-  /** `path` is set if the directory is copied or shared. `missing` lists its programs that are not. */
+  /**
+   * The directories that are not the system's. `path` is set if the directory is copied or shared.
+   * `missing` lists its programs that are not.
+   */
   readonly userDirectories: readonly {
     readonly path?: string;
     readonly missing: readonly string[];
@@ -24,7 +27,7 @@ export interface SearchPath {
   readonly systemDirectories: readonly string[];
 }
 
-/** What the caller contributes to a job's environment. */
+/** The caller's part of a job's environment. */
 export interface CallerEnvironment {
   readonly variables: readonly string[];
   readonly searchPath: SearchPath;
@@ -40,9 +43,15 @@ export interface NodeEnvironment {
 }
 
 const HIDDEN_PREFIX = new RegExp(`^${HIDDEN_VARIABLE_PREFIX}`);
-/** From a profile, these would mix this node's libraries into a copied environment. */
+/**
+ * The pattern of the library variables. From a profile, they would mix this node's libraries into a
+ * copied environment.
+ */
 const LIBRARY_VARIABLE = /^(?:PYTHON\w*|CONDA_\w*|VIRTUAL_ENV\w*|LD_LIBRARY_PATH)=/;
-/** From a profile, these would replace the snapshot's repository with one of this node's. */
+/**
+ * The pattern of the variables that select a repository. From a profile, they would replace the
+ * snapshot's repository with one of this node's.
+ */
 const REPOSITORY_VARIABLE = /^GIT_(?:DIR|WORK_TREE)=/;
 const DSH_PROGRAM = /^dsh(?:ctl|d|exec|-\w+)?$/;
 const PLACEHOLDER_SCRIPT = `#!/bin/sh
@@ -103,7 +112,7 @@ export function buildEnvironment(
   ]);
 }
 
-/** The last entry of each name wins. */
+/** Removes duplicate variables. The last entry of each name wins. */
 function mergeVariables(entries: readonly string[]): string[] {
   return [...new Map(entries.map((entry) => [entry.split('=')[0], entry])).values()];
 }

@@ -34,7 +34,7 @@ export interface AcceptedJob {
   readonly id: number;
   /** The nodes that the job may use. */
   readonly nodes: readonly string[];
-  /** Why it may not use others, or lacks the login environment, in one line for each. */
+  /** The reasons why it may not use others, or lacks the login environment, one line for each. */
   readonly problems: readonly string[];
 }
 

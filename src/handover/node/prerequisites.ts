@@ -7,9 +7,9 @@ import type { Job } from '../../core/detached/job.ts';
 /** A handed-over job that a new job waits for. */
 export interface Prerequisite {
   readonly id: number;
-  /** Its working directory. */
+  /** The job's working directory. */
   readonly directory: string;
-  /** False once the job has been cleaned. */
+  /** Whether that directory exists, which it does until the job is cleaned. */
   readonly hasDirectory: boolean;
 }
 

@@ -13,10 +13,10 @@ import { splitRemoteShellCommand } from '../../ssh/shell-options.ts';
 /** The nodes that a job may use, and the command that reaches them. */
 export type ReachabilityRequest = Pick<Request, 'remoteShell' | 'only' | 'exclude'>;
 
-/** Whether a job can use a node. */
+/** The result of checking whether a job can use a node. */
 export interface Reachability extends Pick<NodeStatus, 'name' | 'self'> {
   readonly isUsable: boolean;
-  /** Set for a wanted node that is unreachable. */
+  /** The message for a wanted node that is unreachable. */
   readonly problem?: string;
 }
 

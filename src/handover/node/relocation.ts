@@ -8,10 +8,10 @@ import { runProcessSync } from '../../os/processes/child-process.ts';
 import { fromBytes, toByteString } from '../../os/processes/process-attributes.ts';
 import type { Tree } from '../../project/tree.ts';
 
-/** Directories of the caller, and their copies. */
+/** The mappings from the caller's directories to their copies. */
 export type Moves = readonly (readonly [from: string, to: string])[];
 
-/** What to change in an uploaded environment. */
+/** The changes to make in an uploaded environment. */
 export interface Relocation {
   readonly links: Tree['links'];
   readonly moves: Moves;
@@ -19,13 +19,21 @@ export interface Relocation {
   readonly importedRoots: readonly string[];
 }
 
-/** conda builds packages under a prefix of this length, and pads the real prefix with NULs. */
+/**
+ * The length of the prefix under which conda builds packages. It pads the real prefix with NULs.
+ */
 const PLACEHOLDER_BYTES = 255;
-/** Jobs share an environment, so editable packages must find their snapshot at run time. */
+/**
+ * The Python expression for the snapshot's path. Jobs share an environment, so editable packages
+ * must find their snapshot at run time.
+ */
 const SNAPSHOT_EXPRESSION = '__import__("os").environ["DSH_SNAPSHOT"]';
 /** The start of a URL on another machine, whose host and path are no local paths. */
 const REMOTE_URL = String.raw`:/|://[\w.:@[\]-]*[\w\]](?:/[\w./-]*)?`;
-/** A path may follow an option such as -I, but not the rest of a longer path or of such a URL. */
+/**
+ * The pattern for the start of a path. A path may follow an option such as -I, but not the rest of
+ * a longer path or of such a URL.
+ */
 const PATH_START = String.raw`(?:(?<![\w.]|${REMOTE_URL})|(?<=(?<![\w/])-[A-Z]|file://localhost))`;
 const PATH_END = String.raw`(?![\w.+~@\x80-\xff-])`;
 
@@ -44,7 +52,7 @@ export function toAlternatives(paths: readonly string[]): string {
   return `(?:${longestFirst.map((path) => path.replaceAll(/\W/g, '\\$&')).join('|')})`;
 }
 
-/** Like `relocate`, for ordinary text. */
+/** Replaces each whole path like `relocate`, but in ordinary text. */
 export function relocatePath(path: string, moves: Moves): string {
   return fromBytes(relocate(toByteString(path), moves));
 }
@@ -92,7 +100,10 @@ function relocateContents(path: string, moves: Moves, pythonMoves: Moves): Buffe
   return Buffer.from(relocated, 'latin1');
 }
 
-/** Only strings with conda's padding can change their length. Others are mostly debugging information. */
+/**
+ * Relocates the strings in a binary file that have conda's padding, because only those can change
+ * their length. Others are mostly debugging information.
+ */
 function patchPaddedStrings(bytes: Buffer, prefix: string, moves: Moves): void {
   const padding = Buffer.alloc(PLACEHOLDER_BYTES - Buffer.byteLength(prefix));
   let start = bytes.indexOf(prefix);

@@ -36,7 +36,7 @@ interface PendingSubmission {
   readonly directory: string;
   /** The environments of a new snapshot. Absent if the job joins a chain, whose snapshot must stay. */
   readonly environments?: readonly string[];
-  /** Set once the job service has accepted the job. */
+  /** The job's ID, once the job service has accepted it. */
   id?: number;
 }
 

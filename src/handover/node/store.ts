@@ -40,17 +40,23 @@ import { lockFile, syncFilesystem, tryLockFile } from '../../os/blocking-calls.t
 /** The remote destination of a tree. */
 export interface Copy {
   readonly path: string;
-  /** Where to upload it. This differs from `path` only for an environment that the node lacks. */
+  /**
+   * The directory to upload it to. This differs from `path` only for an environment that the node
+   * lacks.
+   */
   readonly staging: string;
   /** An earlier copy, if there is one. */
   readonly basis: string | undefined;
 }
 
-/** dsh's own files, and Python's bytecode, which is of no use without its sources. */
+/**
+ * The pattern of the names that are not results: dsh's own files, and Python's bytecode, which is
+ * of no use without its sources.
+ */
 const NOT_RESULTS = /^(?:environments|placeholders|\.git)$|__pycache__\/[^/]+\.pyc$/;
 
 interface Store {
-  /** Free of symbolic links. */
+  /** The store's directory, free of symbolic links. */
   readonly path: string;
   /** The descriptor of the lock file. */
   readonly lock: number;
@@ -58,7 +64,10 @@ interface Store {
 
 type Section = 'jobs' | 'environments';
 
-/** Stays open, because a second descriptor's lock would conflict with this process's own. */
+/**
+ * The store that this process has opened. It stays open, because a second descriptor's lock would
+ * conflict with this process's own.
+ */
 let openedStore: Store | undefined;
 
 /**
@@ -104,8 +113,8 @@ export function createSnapshot(
 }
 
 /**
- * Ends the search for a repository with an error. This is for libraries such as GitPython, which
- * ignore GIT_CEILING_DIRECTORIES, and for programs that clear the environment.
+ * Hides a repository above the store, by making the search for one fail. This is for libraries such
+ * as GitPython, which ignore GIT_CEILING_DIRECTORIES, and for programs that clear the environment.
  */
 function hideEnclosingRepository(job: string): void {
   if (!isInRepository(job)) return;
@@ -202,7 +211,10 @@ function findLatest(store: Store, section: Section, source: string): string | un
   return paths.sort((a, b) => changedMs(b) - changedMs(a))[0];
 }
 
-/** Only directories are made writable, because files may be hard links into other environments. */
+/**
+ * Deletes a tree, even a read-only one. Only directories are made writable, because files may be
+ * hard links into other environments.
+ */
 function removeTree(path: string): void {
   // If this fails, the removal reports any directory that is still read-only.
   orUndefined(() =>
