@@ -62,9 +62,16 @@ export class DshError extends Error {
    *
    * @internal
    */
-  constructor(subject: string, { kind, exitCode, reason, stdout = '', stderr = '' }: Failure) {
+  constructor(
+    subject: string,
+    { kind, exitCode, reason, stdout = '', stderr = '' }: Failure,
+    options?: ErrorOptions,
+  ) {
     const details = reason || stderr.slice(-STDERR_CHARACTERS_MAX);
-    super(`${subject}: ${kind.replace('-', ' ')} (status ${exitCode})\n${details}`.trimEnd());
+    super(
+      `${subject}: ${kind.replace('-', ' ')} (status ${exitCode})\n${details}`.trimEnd(),
+      options,
+    );
     this.kind = kind;
     this.exitCode = exitCode;
     this.stdout = stdout;

@@ -20,8 +20,12 @@ export type ExitStatus = (typeof dshctlStatuses)[keyof typeof dshctlStatuses];
  * Returns an error for which `reportError` prints the one-line `message` and returns `status`. For
  * an error without a status, it returns 1.
  */
-export function exitError(message: string, status: ExitStatus): Error & { status: ExitStatus } {
-  return Object.assign(new Error(message), { status });
+export function exitError(
+  message: string,
+  status: ExitStatus,
+  options?: ErrorOptions,
+): Error & { status: ExitStatus } {
+  return Object.assign(new Error(message, options), { status });
 }
 
 /**
@@ -31,8 +35,8 @@ export function exitError(message: string, status: ExitStatus): Error & { status
 export class ReportedFailure extends Error {
   readonly status: number;
 
-  constructor(status: number) {
-    super(`a child process exited with status ${status}`);
+  constructor(status: number, options?: ErrorOptions) {
+    super(`a child process exited with status ${status}`, options);
     this.status = status;
   }
 }

@@ -27,8 +27,8 @@ interface FileList {
 
 /** The error for a transfer that a signal has stopped, so no further one should start. */
 export class InterruptedError extends Error {
-  constructor() {
-    super('interrupted');
+  constructor(options?: ErrorOptions) {
+    super('interrupted', options);
   }
 }
 

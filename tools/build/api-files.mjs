@@ -37,7 +37,7 @@ function bundleDeclarations(entry) {
   for (const path of paths) {
     const source = readFileSync(path, 'utf8').replace(/^\/[/*].*\n/, '');
     const { code, errors } = isolatedDeclarationSync(path, source, { stripInternal: true });
-    if (errors[0]) throw new Error(`${path}: ${errors[0].message}`);
+    if (errors[0]) throw new Error(`${path}: ${errors[0].message}`, { cause: errors[0] });
     bundle += code.replace(/^(?:import|export) .* from "(\..*)";\n/gm, (_, relativePath) => {
       paths.add(join(dirname(path), relativePath));
       return '';

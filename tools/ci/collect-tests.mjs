@@ -48,7 +48,11 @@ export async function collectTests(filters) {
     if (testModules.length === 0) throw new Error(`no test file matches ${filters.join(' ')}`);
     for (const module of testModules) {
       const [error] = module.errors();
-      if (error) throw new Error(`cannot load ${module.relativeModuleId}: ${error.message}`);
+      if (error) {
+        throw new Error(`cannot load ${module.relativeModuleId}: ${error.message}`, {
+          cause: error,
+        });
+      }
     }
     return testModules.flatMap((module) => [...module.children.allTests()]);
   } finally {

@@ -10,6 +10,15 @@
  * @property {Node} [property]
  * @property {Node} [callee]
  * @property {Node} [test]
+ * @property {Node} [key]
+ * @property {unknown} [value]
+ * @property {Node | null} [param]
+ * @property {Node[]} [params]
+ * @property {Node[]} [arguments]
+ * @property {Node[]} [properties]
+ * @property {Node} [expression]
+ * @property {Node | null} [typeAnnotation]
+ * @property {Node} [typeName]
  *
  * @typedef {{ init?: boolean, isWrite(): boolean, from: Scope }} Reference
  * @typedef {{ name: string, scope: Scope, references: Reference[] }} Variable
@@ -26,6 +35,7 @@ export default {
     'no-nested-assignment': { create: forbidNestedAssignments },
     'no-effect-in-condition': { create: forbidEffectsInConditions },
     'max-shared-variables': { create: limitSharedVariables },
+    'require-cause': { create: requireCauses },
   },
 };
 
@@ -93,4 +103,92 @@ function isSharedAndReassigned({ scope, references }) {
     references.some((each) => each.isWrite() && !each.init) &&
     references.some((each) => each.from.variableScope !== scope.variableScope)
   );
+}
+
+/** @param {Context} context */
+function requireCauses(context) {
+  return {
+    /** @param {Node} node */
+    'NewExpression, CallExpression'(node) {
+      const caught = createsError(node) ? findCaughtError(node) : undefined;
+      if (caught === undefined || passesCause(node, caught)) return;
+      context.report({ node, message: 'Keep the caught error as the `cause` of this error.' });
+    },
+  };
+}
+
+/**
+ * Returns whether a call constructs an error, or its result is thrown or rejects a promise.
+ * @param {Node} call
+ */
+function createsError(call) {
+  if (call.type === 'NewExpression' && getCalleeName(call).endsWith('Error')) return true;
+  // This only adds properties to its first argument, which is checked separately.
+  if (getCalleeName(call) === 'assign') return false;
+  return isThrown(call);
+}
+
+/**
+ * Returns whether a node's value is thrown, or rejects a promise.
+ * @param {Node} node
+ * @returns {boolean}
+ */
+function isThrown(node) {
+  const { parent } = node;
+  if (parent.type === 'ThrowStatement' || getCalleeName(parent) === 'reject') return true;
+  const isChoice = parent.type === 'ConditionalExpression' || parent.type === 'LogicalExpression';
+  return isChoice && parent.test !== node && isThrown(parent);
+}
+
+/**
+ * Returns the name of the error that the nearest enclosing handler receives, or an empty string if
+ * the handler does not name it. A function with an error among its parameters counts as a handler.
+ *
+ * @param {Node} node
+ * @returns {string | undefined} Undefined outside of any handler.
+ */
+function findCaughtError({ parent }) {
+  if (!parent) return undefined;
+  if (parent.type === 'CatchClause') return parent.param?.name ?? '';
+  if (parent.params && isErrorCallback(parent)) return parent.params[0]?.name ?? '';
+  const parameter = parent.params?.find(isErrorParameter);
+  return parameter ? (parameter.name ?? '') : findCaughtError(parent);
+}
+
+/**
+ * Returns whether a function handles a promise's rejection or an `error` event.
+ * @param {Node} callback
+ */
+function isErrorCallback(callback) {
+  const method = getCalleeName(callback.parent);
+  const [first, second] = callback.parent.arguments ?? [];
+  if (method === 'catch') return first === callback;
+  return second === callback && (method === 'then' || first?.value === 'error');
+}
+
+/** @param {Node} parameter */
+function isErrorParameter({ name = '', typeAnnotation }) {
+  const typeName = typeAnnotation?.typeAnnotation?.typeName?.name ?? '';
+  return /^(?:error|cause)$/.test(name) || typeName.endsWith('Error');
+}
+
+/**
+ * Returns whether a call passes the caught error as `{ cause }`. A factory function may also take
+ * it as a plain argument, because the rule checks that function too.
+ *
+ * @param {Node} call
+ * @param {string} caught
+ */
+function passesCause({ type, arguments: args = [] }, caught) {
+  const causes = args
+    .flatMap(({ properties = [] }) => properties)
+    .filter(({ key }) => key?.name === 'cause')
+    .map(({ value }) => /** @type {Node} */ (value));
+  const candidates = type === 'CallExpression' ? [...causes, ...args] : causes;
+  return candidates.some((each) => (each.expression ?? each).name === caught);
+}
+
+/** @param {Node} call */
+function getCalleeName({ callee }) {
+  return callee?.property?.name ?? callee?.name ?? '';
 }

@@ -63,7 +63,7 @@ export async function waitUntilReady(
       program.startupTimeoutMs,
     );
   } catch (error) {
-    throw createStartupError(program, (error as Error).message);
+    throw createStartupError(program, (error as Error).message, { cause: error });
   }
 }
 
@@ -71,9 +71,16 @@ export async function waitUntilReady(
  * Creates an error that includes the tail of the program's log, because the log may be deleted
  * before the error is read.
  */
-export function createStartupError(program: ProgramSpec, reason: string): Error {
+export function createStartupError(
+  program: ProgramSpec,
+  reason: string,
+  options?: ErrorOptions,
+): Error {
   const commandLine = [program.file, ...program.arguments].join(' ');
-  return new Error(`${commandLine}: ${reason}; its log ends with:\n${lastLines(program.log)}`);
+  return new Error(
+    `${commandLine}: ${reason}; its log ends with:\n${lastLines(program.log)}`,
+    options,
+  );
 }
 
 function lastLines(file: string): string {

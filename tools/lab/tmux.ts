@@ -71,7 +71,7 @@ export async function openScreen(
         text = (await tmux('capture-pane', '-pJ')).replace(/(?:[ \t]*\n)+/g, '\n');
         return pattern.test(text);
       }).catch((error: Error) => {
-        throw new Error(`${error.message}; the screen shows:\n${text}`);
+        throw new Error(`${error.message}; the screen shows:\n${text}`, { cause: error });
       });
       return text;
     },

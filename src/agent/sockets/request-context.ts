@@ -46,8 +46,11 @@ export interface RequestContext extends SocketCommand {
 export const socketOptions = { allowHalfOpen: true, noDelay: true } as const;
 
 /** Creates an error like those of Node.js's system calls. */
-export function createSystemError(code: keyof typeof constants.errno): Error {
-  return Object.assign(new Error(code), { code });
+export function createSystemError(
+  code: keyof typeof constants.errno,
+  options?: ErrorOptions,
+): Error {
+  return Object.assign(new Error(code, options), { code });
 }
 
 /** Returns the name of a system error, such as `ENOENT`. Any other error counts as `EIO`. */

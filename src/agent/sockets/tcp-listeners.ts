@@ -77,7 +77,7 @@ async function listenOnPort(
     context.notify(
       `port ${port} is not forwarded because listening on it locally has failed with ${code}; use another port to reach the server from the local node`,
     );
-    throw createSystemError('EBUSY');
+    throw createSystemError('EBUSY', { cause: error });
   }
 }
 

@@ -102,8 +102,11 @@ function renameIntoPlace(path: string, temporaryPath: string): void {
   }
 }
 
-function listenError(path: string, { message }: Error): Error {
-  return new Error(`cannot listen at ${path}: ${message}; set DSH_AGENT to another path`);
+function listenError(path: string, cause: Error): Error {
+  const { message } = cause;
+  return new Error(`cannot listen at ${path}: ${message}; set DSH_AGENT to another path`, {
+    cause,
+  });
 }
 
 /**

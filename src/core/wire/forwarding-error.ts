@@ -15,14 +15,14 @@ export class ForwardingError extends Error {
   /** Whether dsh's programs have vanished from the node. */
   readonly isNotInstalled: boolean;
 
-  constructor(line: string) {
+  constructor(line: string, options?: ErrorOptions) {
     const [failure = '', keyword = ''] = line.split(OBSTACLE_SEPARATOR);
     const obstacle = mountObstacles.get(keyword);
     const isNotInstalled = keyword === NOT_INSTALLED_KEYWORD;
     const text = isNotInstalled ? failure : line;
     const problem = obstacle ? `${failure} (${obstacle.cause})` : text;
     const fix = obstacle && `${SYNC_FIX}, or ${obstacle.fix}`;
-    super(fix ? `${problem}; ${fix}` : problem);
+    super(fix ? `${problem}; ${fix}` : problem, options);
     this.problem = problem;
     this.fix = fix;
     this.rootFix = obstacle?.fix;

@@ -95,7 +95,9 @@ function createSentinelDirectory(directory: string): string {
   } catch (error) {
     const reason = (error as NodeJS.ErrnoException).code;
     const fix = 'choose a writable directory with --directory';
-    throw exitError(`cannot write to ${directory} (${reason}): ${fix}`, dshctlStatuses.usage);
+    throw exitError(`cannot write to ${directory} (${reason}): ${fix}`, dshctlStatuses.usage, {
+      cause: error,
+    });
   }
 }
 

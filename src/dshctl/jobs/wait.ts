@@ -193,7 +193,7 @@ async function waitRemote(node: string, jobId: string, stepMs: number, timeoutMs
   } catch (error) {
     if (!overdue.aborted) throw error;
     printDiagnostic(`timed out waiting for ${jobId}; ${node} does not respond`);
-    throw new ReportedFailure(exitStatuses.timeout);
+    throw new ReportedFailure(exitStatuses.timeout, { cause: error });
   }
 }
 

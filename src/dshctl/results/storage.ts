@@ -41,8 +41,8 @@ export async function removeStorage(argument: string, isForced: boolean): Promis
         removeWorkspace(login, directory, records[0]?.storage?.path, isForced),
       )
     : removeMountedStorage(host, shell, directory);
-  const { hasExisted, keptTrash } = await removal.catch(({ message }: Error) => {
-    throw new Error(`cannot delete ${name}: ${message}`);
+  const { hasExisted, keptTrash } = await removal.catch((cause: Error) => {
+    throw new Error(`cannot delete ${name}: ${cause.message}`, { cause });
   });
 
   await Promise.all(records.map(removeUsedHost));

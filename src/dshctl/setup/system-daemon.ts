@@ -68,7 +68,7 @@ function startWithSystemd(prefix: string, isRunningInstalledVersion: boolean): s
   } catch (error) {
     // The error from systemctl only points to the journal, so read the reason from the journal.
     const reason = runProgram('journalctl', ['-u', 'dshd', '-n', '1', '-o', 'cat', '--no-pager']);
-    throw reason ? new Error(reason) : error;
+    throw reason ? new Error(reason, { cause: error }) : error;
   }
   return 'dshd was started by systemd';
 }

@@ -177,8 +177,8 @@ async function startJob(
   const id = `${node}:${v.parse(unsigned, accepted.id)}`;
   record(id);
   if (!target.host.isLocal) await followJob(target, accepted.id, handover.submission.name);
-  await session.call('confirm').catch(({ message }: Error) => {
-    throw new Error(`${message}; check dshctl jobs ${id} before you submit again`);
+  await session.call('confirm').catch((cause: Error) => {
+    throw new Error(`${cause.message}; check dshctl jobs ${id} before you submit again`, { cause });
   });
 
   printLines([id]);
