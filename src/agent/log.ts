@@ -6,6 +6,7 @@
 import { closeSync, constants, fstatSync, openSync, renameSync, writeSync } from 'node:fs';
 import { orUndefined } from '../core/result.ts';
 import { cleanText } from '../core/text/clean-text.ts';
+import { findBug, formatStack } from '../os/system-error.ts';
 
 /** Writes one line at each level. Does nothing before `openAgentLog`, and never throws. */
 export const log = {
@@ -17,8 +18,17 @@ export const log = {
 
 /** Logs an error that nothing has anticipated, with its stack. */
 export function logUnexpectedError(error: unknown): void {
-  const text = (error as Error).stack ?? String(error);
-  for (const line of text.split('\n')) log.error(line);
+  logStack(formatStack(error));
+}
+
+/** Logs an error's stack if it indicates a bug. Use it where any error becomes a message. */
+export function logIfBug(error: unknown): void {
+  if (findBug(error)) logUnexpectedError(error);
+}
+
+/** Logs each line of a formatted stack. */
+export function logStack(stack: string): void {
+  for (const line of stack.split('\n')) log.error(line);
 }
 
 const LEVELS = ['error', 'warn', 'info', 'debug'];

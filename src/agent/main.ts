@@ -12,7 +12,7 @@ import { resumeJobService } from '../clients/jobs/job-service-startup.ts';
 import { setProcessName } from '../os/processes/process-tree.ts';
 import { keepHeapSmall } from '../os/processes/small-heap.ts';
 import { runAgent } from './agent.ts';
-import { log, logUnexpectedError, openAgentLog } from './log.ts';
+import { log, logIfBug, logUnexpectedError, openAgentLog } from './log.ts';
 
 function fail(message: string): never {
   log.error(message);
@@ -27,7 +27,10 @@ keepHeapSmall();
 // The agent has no hot loops, so the optimizing compiler takes more CPU time than it saves.
 setFlagsFromString('--no-turbofan');
 void resumeJobService();
-run(socketPath).catch((error: Error) => fail(error.message));
+run(socketPath).catch((error: Error) => {
+  logIfBug(error);
+  fail(error.message);
+});
 
 async function run(path: string): Promise<void> {
   openAgentLog(`${path}.log`, process.env['DSH_LOG_LEVEL'] || 'info');

@@ -5,6 +5,7 @@ import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
 import { classicConstraints } from '../core/wire/constraints.ts';
+import { findBug, formatStack } from '../os/system-error.ts';
 import { isSingleUser } from './sockets/peer-user.ts';
 import { createPidFile } from './pid-file.ts';
 import { loadEpochFile } from './clock.ts';
@@ -130,6 +131,7 @@ async function assemble(startup: Startup): Promise<Daemon['reload']> {
   return async () => {
     const reloaded = await readSettings(options, log).catch((error: Error) => error);
     if (reloaded instanceof Error) {
+      if (findBug(reloaded) === reloaded) log(formatStack(reloaded));
       log(`${reloaded.message}; keeping the old cluster and keys`);
       return;
     }

@@ -13,7 +13,7 @@ import { isWritable } from '../os/read-files.ts';
 import { keepHeapSmall } from '../os/processes/small-heap.ts';
 import { openReadinessPipe, startInBackground } from '../os/processes/daemonize.ts';
 import { findNativeProgram } from '../os/native-programs.ts';
-import { describeError } from '../os/system-error.ts';
+import { describeError, findBug, formatStack } from '../os/system-error.ts';
 import { generateKey } from './settings/key-file.ts';
 import { openLog, type Log } from './log.ts';
 import { probeMountSupport } from './measurement/mount-monitor.ts';
@@ -55,7 +55,11 @@ async function runDaemon(options: DshdOptions): Promise<void> {
   setProcessTitle(options.socket === undefined ? ['--socket', socketPath] : []);
 
   const log = openLog(options.log);
-  const daemon = await startDaemon(options, socketPath, log);
+  const daemon = await startDaemon(options, socketPath, log).catch((error: unknown) => {
+    // A wrapped error may be the user's, such as a syntax error in a policy.
+    if (findBug(error) === error) log(formatStack(error));
+    throw error;
+  });
   handleProcessEvents(daemon, log);
   process.chdir('/');
   reportReadiness?.();
@@ -66,11 +70,11 @@ function handleProcessEvents(daemon: Daemon, log: Log): void {
     daemon.close();
     process.exit(0);
   };
-  process.on('unhandledRejection', (error) => log(`a task has failed: ${describeError(error)}`));
+  process.on('unhandledRejection', (error) => log(`a task has failed: ${formatStack(error)}`));
   // An uncaught error may have broken one component while the others continue, so exit. A restart
   // restores a consistent state, because each user's agent reports its jobs to the new daemon.
   process.on('uncaughtException', (error) => {
-    log(`exiting after an unexpected error: ${error.stack ?? error.message}`);
+    log(`exiting after an unexpected error: ${formatStack(error)}`);
     process.exit(exitStatuses.crashed);
   });
   process.on('SIGTERM', shutDown);

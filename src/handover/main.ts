@@ -10,6 +10,7 @@ import { restoreHiddenVariables } from '../os/processes/hidden-variables.ts';
 import { printLine } from '../os/streams/print.ts';
 import { readLaunch } from '../os/processes/process-attributes.ts';
 import { handOver } from './caller/submit.ts';
+import { logIfHandoverBug } from './error-log.ts';
 
 const [node = '', quiet, ...args] = process.argv.slice(2);
 const report = (message: string): void => printLine(2, `dsh: ${cleanText(message, Infinity)}`);
@@ -22,6 +23,7 @@ try {
   const launch = { ...own, arguments: own.arguments.slice(-args.length) };
   await handOver(node, request.value, launch, quiet ? undefined : report);
 } catch (error) {
+  logIfHandoverBug(error);
   const { message, status } = error as Error & { status?: number };
   report(message);
   process.exitCode = status === exitStatuses.notFound ? status : exitStatuses.notStarted;

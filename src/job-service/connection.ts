@@ -18,6 +18,7 @@ import {
 } from '../core/wire/job-service.ts';
 import { createLineSplitter } from '../os/streams/line-splitter.ts';
 import { checkCaller, exitIfUnableToStartJobs, inheritSessionVariables } from './caller.ts';
+import { logIfServiceBug } from './error-log.ts';
 import { followJob, listActiveCopies, pollNodes } from './follow.ts';
 import { queryJobs, waitForJobs } from './queries.ts';
 import { type Service, waitForCycle } from './service-state.ts';
@@ -69,6 +70,7 @@ async function serveRequest(
       : await handleRequest(service, client, key, request.value);
     client.write(encodeResponse(key, body));
   } catch (error) {
+    logIfServiceBug(error);
     const { status, message } = describeRejection(error);
     client.write(`${key} ${status} ${message}\n`);
   }

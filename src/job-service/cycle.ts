@@ -1,7 +1,7 @@
 /** The scheduling cycle: plans the queue, acts on the plan, commits, and publishes the result. */
 import { planSchedule } from '../core/detached/schedule.ts';
 import { updateDispatches } from './dispatch.ts';
-import { runAndLogFailure } from './error-log.ts';
+import { logIfServiceBug, runAndLogFailure } from './error-log.ts';
 import { publishJobs } from './publish.ts';
 import { sandbox } from './sandbox.ts';
 import type { Service } from './service-state.ts';
@@ -86,6 +86,7 @@ function commit(service: Service): void {
     service.store.commit();
     service.commitError = undefined;
   } catch (error) {
+    logIfServiceBug(error);
     service.commitError = (error as Error).message;
   }
 }

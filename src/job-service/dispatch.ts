@@ -10,6 +10,7 @@ import { splitArguments } from '../core/text/shell-command.ts';
 import { createClusterMaintenance } from '../clients/daemon/cluster-maintenance.ts';
 import type { DaemonLink, PlaceReply } from '../clients/daemon/control-client.ts';
 import { describeError } from '../os/system-error.ts';
+import { logIfServiceBug } from './error-log.ts';
 import { readClusterEnvironment } from './launch.ts';
 import { stopOrphans } from './orphans.ts';
 import { getDaemon, getPublicLabel } from './publish.ts';
@@ -96,6 +97,7 @@ function advance(service: Service, candidate: JobTask): void {
     giveUp(service, candidate, `--wait has expired: ${dispatch.reason}`, 'failed');
   } else if (dispatch.state === 'new') {
     requestNode(service, candidate, dispatch).catch((error: unknown) => {
+      logIfServiceBug(error);
       markRefused(dispatch, describeError(error));
     });
   }
@@ -167,6 +169,7 @@ async function place(
 
 function startSupervisor(taskNumber: number, dispatch: Dispatch): void {
   function fail(cause: unknown): void {
+    logIfServiceBug(cause);
     dispatch.release?.();
     markRefused(dispatch, `the job's supervisor has failed: ${describeError(cause)}`);
   }

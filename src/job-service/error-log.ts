@@ -2,6 +2,7 @@
 import { appendFileSync } from 'node:fs';
 import { orUndefined } from '../core/result.ts';
 import { jobFiles } from '../clients/jobs/job-service-startup.ts';
+import { findBug, formatStack } from '../os/system-error.ts';
 
 const LOGGED_ERRORS_MAX = 1000;
 
@@ -18,8 +19,13 @@ export function runAndLogFailure(step: () => void): void {
 
 /** Logs an error only once, because a lasting failure would otherwise grow the log with each tick. */
 export function logServiceError(error: unknown): void {
-  const text = (error as Error).stack ?? String(error);
+  const text = formatStack(error);
   if (loggedErrors.has(text) || loggedErrors.size >= LOGGED_ERRORS_MAX) return;
   loggedErrors.add(text);
   orUndefined(() => appendFileSync(jobFiles.log, `${new Date().toISOString()} ${text}\n`));
+}
+
+/** Logs an error if it indicates a bug. Use it where any error becomes a message. */
+export function logIfServiceBug(error: unknown): void {
+  if (findBug(error)) logServiceError(error);
 }

@@ -9,6 +9,7 @@ import type { JobServiceRequest } from '../core/wire/job-service.ts';
 import { readProgramOutput } from '../os/processes/child-process.ts';
 import { toJobReport, toRows } from '../clients/jobs/job-reports.ts';
 import { buildDshctlCall, parseRemoteJson } from '../ssh/remote-dshctl.ts';
+import { logIfServiceBug } from './error-log.ts';
 import { getVariable, readClusterEnvironment } from './launch.ts';
 import { getDaemon } from './publish.ts';
 import type { Service } from './service-state.ts';
@@ -47,7 +48,7 @@ async function pollNode(service: Service, node: string): Promise<void> {
   // dsh would install itself again on a host that has left the cluster.
   if (!member) return;
 
-  const update = updateCopies(service, node, latest).catch(() => {});
+  const update = updateCopies(service, node, latest).catch(logIfServiceBug);
   // ssh may still reach a node that is down, but no listing should wait for that.
   if (member.state !== 'down') await update;
 }

@@ -8,13 +8,17 @@ import { decodeRequest } from '../core/wire/request.ts';
 import { createFrameLink } from '../os/streams/frame-link.ts';
 import { describeRejection, serveJobChannel } from './connection.ts';
 import { submitDetachedJob } from './detach.ts';
+import { logIfServiceBug } from './error-log.ts';
 import type { Service } from './service-state.ts';
 import { handleReport } from './supervision.ts';
 
 /** Handles each frame on `client` until it closes. */
 export function serveFrames(service: Service, client: Socket): void {
   async function serve(job: number, frame: Frame): Promise<void> {
-    const response = await handleFrame(service, client, frame).catch(describeRejection);
+    const response = await handleFrame(service, client, frame).catch((error: unknown) => {
+      logIfServiceBug(error);
+      return describeRejection(error);
+    });
     if (response) {
       link.send(job, { type: 'job-response', fields: encodeFields(jobResponseFields, response) });
     }

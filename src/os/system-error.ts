@@ -22,6 +22,35 @@ export function describeReason(error: unknown): string {
   return getSystemErrorMap().get(errno)?.[1] ?? error.message;
 }
 
+/** Returns the stacks of an error and of its causes, for a log. */
+export function formatStack(error: unknown): string {
+  // Unlike `util.inspect`, this omits properties, which may hold a command's arguments.
+  return listCauses(error)
+    .map((each) => (each as Error | null)?.stack ?? String(each))
+    .join('\nCaused by: ');
+}
+
+/** The classes of the errors that JavaScript itself throws. dsh's own failures have other classes. */
+const BUG_CLASSES = [TypeError, RangeError, ReferenceError, SyntaxError];
+
+/**
+ * Returns the first among an error and its causes that indicates a bug, or undefined for an expected
+ * failure such as bad input or a full disk.
+ */
+export function findBug(error: unknown): unknown {
+  return listCauses(error).find((each) => BUG_CLASSES.some((type) => each instanceof type));
+}
+
+/** Returns an error, followed by its chain of causes. */
+function listCauses(error: unknown): unknown[] {
+  // The loop also visits what it adds, and the set ends a cycle.
+  const chain = new Set([error]);
+  for (const each of chain) {
+    if (each instanceof Error && each.cause !== undefined) chain.add(each.cause);
+  }
+  return [...chain];
+}
+
 const MISSING_CODES = ['ENOENT', 'ENOTDIR', 'ESRCH'];
 /**
  * The codes for a file that is missing or inaccessible. ENAMETOOLONG is among them because the

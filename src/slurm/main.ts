@@ -4,6 +4,7 @@
  */
 import { restoreHiddenVariables } from '../os/processes/hidden-variables.ts';
 import { printLine } from '../os/streams/print.ts';
+import { findBug, formatStack } from '../os/system-error.ts';
 import { runBatchScript } from './batch-script.ts';
 import { sacct } from './commands/sacct.ts';
 import { sbatch } from './commands/sbatch.ts';
@@ -58,8 +59,10 @@ function checkUtf8(args: readonly string[]): void {
 
 restoreHiddenVariables();
 const [name = '', ...args] = process.argv.slice(2);
-process.on('uncaughtException', ({ message }) => {
-  printLine(2, `${name}: error: ${message}`);
+process.on('uncaughtException', (error) => {
+  // The log of a batch script's runner is the job's stderr.
+  if (name === 'batch' && findBug(error)) printLine(2, formatStack(error));
+  printLine(2, `${name}: error: ${error.message}`);
   process.exit(1);
 });
 const result = await main(name, args);

@@ -5,6 +5,7 @@
 import { createInterface } from 'node:readline';
 import { setFlagsFromString } from 'node:v8';
 import { printLine } from '../os/streams/print.ts';
+import { findBug, formatStack } from '../os/system-error.ts';
 import { handleRequest } from './handle-request.ts';
 import { createPeer } from './peer.ts';
 import type { PreparedWorkspace, Reporter, SyncEvent, SyncRequest } from './protocol.ts';
@@ -14,6 +15,10 @@ import { NodeError, startShellSession } from './shell-session.ts';
 setFlagsFromString('--heap-growing-percent=20');
 
 const send = (event: SyncEvent): void => printLine(1, JSON.stringify(event));
+const sendStack = (error: unknown): void =>
+  send({ kind: 'unexpected-error', stack: formatStack(error) });
+
+process.on('uncaughtExceptionMonitor', sendStack);
 
 createInterface({ input: process.stdin })
   .on('line', (line) => void respond(line))
@@ -25,6 +30,7 @@ async function respond(line: string): Promise<void> {
     const prepared = await perform(JSON.parse(line), (kind, message) => send({ kind, message }));
     send({ kind: 'done', prepared });
   } catch (error) {
+    if (findBug(error)) sendStack(error);
     const { message } = error as Error;
     send({ kind: 'error', message, isNodeSpecific: error instanceof NodeError });
     process.exit(1);

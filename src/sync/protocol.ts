@@ -51,7 +51,16 @@ export interface StartState {
 }
 
 /** A line on the program's stdout. The last one for each request is `done` or `error`. */
-export type SyncEvent = { readonly kind: Severity; readonly message: string } | SyncOutcome;
+export type SyncEvent =
+  | { readonly kind: Severity; readonly message: string }
+  | UnexpectedErrorEvent
+  | SyncOutcome;
+
+/** The stack of an unexpected error, for the agent's log. */
+interface UnexpectedErrorEvent {
+  readonly kind: 'unexpected-error';
+  readonly stack: string;
+}
 
 /** The outcome of a request. After an error that `isNodeSpecific`, another node may still work. */
 export type SyncOutcome =

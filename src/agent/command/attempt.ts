@@ -3,6 +3,7 @@ import { parseTraffic } from '../../core/command/traffic.ts';
 import type { CommandEvent } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
 import type { Journal } from '../filesystem/session/journal.ts';
+import { logIfBug } from '../log.ts';
 import type { ReservationHandle } from '../placement/daemon-connection.ts';
 import { findFileUsers } from '../recipes/local-processes.ts';
 import { rollBack } from '../recipes/rollback.ts';
@@ -93,14 +94,20 @@ export class Attempt {
     }
     return files.close!().then(
       () => ({ type: 'closed', hints: this.#hints }),
-      (error: Error) => ({ type: 'close-failed', reason: error.message }),
+      (error: Error) => {
+        logIfBug(error);
+        return { type: 'close-failed', reason: error.message };
+      },
     );
   }
 
   rollBack(): Promise<CommandEvent> {
     return undoRun(this.#invocation, this.#journal!).then(
       () => ({ type: 'rolled-back' }),
-      (error: Error) => ({ type: 'rollback-failed', reason: error.message }),
+      (error: Error) => {
+        logIfBug(error);
+        return { type: 'rollback-failed', reason: error.message };
+      },
     );
   }
 

@@ -7,8 +7,9 @@ import { createCommandState, stepCommand } from '../../core/command/life-cycle.t
 import type { CommandEvent } from '../../core/command/transition.ts';
 import type { Frame } from '../../core/wire/frame.ts';
 import { readProcess } from '../../os/processes/process-tree.ts';
+import { formatStack } from '../../os/system-error.ts';
 import { getWatchablePid } from '../filesystem/session/fence.ts';
-import { log } from '../log.ts';
+import { log, logStack } from '../log.ts';
 import type { JobRequest } from '../request.ts';
 import type { PortOwner } from '../sockets/port-owners.ts';
 import { createPerformer, type EffectResult, type Performer } from './effects.ts';
@@ -61,7 +62,7 @@ export function startCommand(
       const result = perform();
       if (result instanceof Promise) dispatch(await result);
     } catch (error) {
-      log.error(`${name}: ${(error as Error).stack}`);
+      logStack(`${name}: ${formatStack(error)}`);
       dispatch({ type: 'agent-failed', reason: (error as Error).message });
     }
   }

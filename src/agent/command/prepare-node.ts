@@ -4,6 +4,7 @@ import type { StartFailure } from '../../core/command/command-state.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { ForwardingError } from '../../core/wire/forwarding-error.ts';
 import { readLink } from '../../os/read-files.ts';
+import { logIfBug } from '../log.ts';
 import type { Channel } from '../transport/channel.ts';
 import { SHORT_LEASE_MS } from '../transport/leases.ts';
 import type { SshTarget } from '../transport/ssh.ts';
@@ -168,5 +169,6 @@ function giveUpInOutage(
 }
 
 function returnError(error: Error): Error {
+  logIfBug(error);
   return error;
 }

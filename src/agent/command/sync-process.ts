@@ -6,6 +6,7 @@ import { installationRoot } from '../../installation/installation.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import type { Reporter, SyncEvent, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
+import { logStack } from '../log.ts';
 import { parseEnvironment } from '../request.ts';
 import { trackLastLine, waitForExit } from '../transport/ssh.ts';
 import type { TrafficMeter } from './traffic-meter.ts';
@@ -115,6 +116,10 @@ async function readOutcome(program: RunningProgram, report: Reporter): Promise<S
     if (done) throw new Error((await program.exited) || 'the copy was interrupted');
     const event: SyncEvent = JSON.parse(value);
     if (event.kind === 'done') return event;
+    if (event.kind === 'unexpected-error') {
+      logStack(`sync process: ${event.stack}`);
+      continue;
+    }
     const message = cleanText(event.message, MESSAGE_LENGTH_MAX);
     if (event.kind === 'error') return { ...event, message };
     report(event.kind, message);

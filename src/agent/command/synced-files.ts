@@ -15,6 +15,7 @@ import type { PreparedWorkspace, Reporter, SyncOutcome, SyncRequest } from '../.
 import { markUnfetched } from '../../sync/unfetched.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { findCommandRules } from '../filesystem/session/command-rules.ts';
+import { logIfBug } from '../log.ts';
 import type { Channel } from '../transport/channel.ts';
 import { getLeaseMs } from '../transport/leases.ts';
 import type { Invocation } from './invocation.ts';
@@ -145,7 +146,10 @@ async function enqueue(
   const outcome = Promise.resolve(queues.get(key))
     .then(() => clearTimeout(timer))
     .then(() => copy(sync, prepared, onFailure))
-    .catch(({ message }: Error) => ({ kind: 'error', message, isNodeSpecific: false }) as const);
+    .catch((error: Error) => {
+      logIfBug(error);
+      return { kind: 'error', message: error.message, isNodeSpecific: false } as const;
+    });
   queues.set(key, outcome);
   await outcome;
   if (queues.get(key) === outcome) queues.delete(key);

@@ -6,6 +6,7 @@ import { type BigIntStats, constants } from 'node:fs';
 import { access, lstat, readdir, rmdir, unlink } from 'node:fs/promises';
 import type { Backup, Changes, CreatedFile } from '../filesystem/session/journal.ts';
 import { withMountLock } from '../../os/mounts/local-mounts.ts';
+import { logIfBug } from '../log.ts';
 import {
   commitBackup,
   expectVacant,
@@ -118,6 +119,7 @@ async function replaceFiles(
       }
       await commitBackup(backup);
     } catch (error) {
+      logIfBug(error);
       failures.push(
         `${(error as Error).message} (the original ${formatPath(backup)} is now ${backup.temporaryName})`,
       );

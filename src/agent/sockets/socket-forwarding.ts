@@ -8,6 +8,7 @@ import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import type { Frame } from '../../core/wire/frame.ts';
 import { endpointFlags, type SocketRequest } from '../../core/wire/sockets.ts';
+import { logIfBug } from '../log.ts';
 import type { BoundSocket } from './bound-socket.ts';
 import { connectLocally } from './connect.ts';
 import { type ForwardedConnection, relayConnection } from './connection.ts';
@@ -143,6 +144,7 @@ async function handleRequest(state: State, id: number, request: SocketRequest): 
     }
     respond(0);
   } catch (error) {
+    logIfBug(error);
     withdrawRequest(state, id);
     respond(constants.errno[getErrorCode(error)]);
   }

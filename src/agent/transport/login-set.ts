@@ -1,7 +1,7 @@
 /** Manages the logins of one transport: the one that carries it, and those that are trying to. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LoginMethod } from '../../ssh/remote-shell.ts';
-import { log } from '../log.ts';
+import { log, logIfBug } from '../log.ts';
 import { type Compression, createCompression } from './compression.ts';
 import { type Login, type LoginExit, type LoginOptions, listMethods, startLogin } from './login.ts';
 import type { LoginAction } from './login-script.ts';
@@ -140,7 +140,10 @@ export class LoginSet {
     const settings = { ...options, timeoutMs: this.#timeoutMs, isCompressed };
     const starting = startLogin(this.getTarget(), action, this.#id, settings);
     const login = await starting.catch((error: Error) => error);
-    if (login instanceof Error) return { kind: 'failed', reason: login.message };
+    if (login instanceof Error) {
+      logIfBug(login);
+      return { kind: 'failed', reason: login.message };
+    }
 
     this.#running.add(login);
     void login.exited.then((exit) => this.#onExit(login, exit));

@@ -3,7 +3,7 @@ import type { RequestListener } from 'node:http';
 import { getRequestListener, RequestError } from '@hono/node-server';
 import { Hono } from 'hono';
 import { HTTPException } from 'hono/http-exception';
-import { describeError } from '../../os/system-error.ts';
+import { formatStack } from '../../os/system-error.ts';
 import type { Log } from '../log.ts';
 import { createStaticRoutes } from './static-files.ts';
 import { errorResponse } from './responses.ts';
@@ -22,7 +22,7 @@ export function createListener(
   function handleError(error: unknown): Response {
     if (error instanceof HTTPException) return errorResponse(error.status, error.message);
     if (error instanceof RequestError) return errorResponse(400, error.message);
-    log(`HTTP request failed: ${describeError(error)}`);
+    log(`HTTP request failed: ${formatStack(error)}`);
     return errorResponse(500, "internal error; see dshd's log");
   }
 

@@ -7,7 +7,7 @@ import { createServer, type RequestListener, type Server, type ServerResponse } 
 import { join } from 'node:path';
 import { HISTORY_STEP_MS } from '../../core/daemon/history.ts';
 import type { ErrorResponse } from '../../core/wire/web-api.ts';
-import { describeError } from '../../os/system-error.ts';
+import { describeError, findBug, formatStack } from '../../os/system-error.ts';
 import { isLoopback } from '../network/address-resolver.ts';
 import type { Engine } from '../engine.ts';
 import type { Log } from '../log.ts';
@@ -95,6 +95,7 @@ function loadOnDemand(context: HttpContext, log: Log): RequestListener {
         // A rebuild or a package manager may have replaced the files. The daemon keeps running,
         // because jobs do not depend on HTTP.
         loading = undefined;
+        if (findBug(cause)) log(formatStack(cause));
         const error = `cannot load the HTTP application: ${describeError(cause)}; restart dshd`;
         sendRejection(response, { status: 503, error });
       },

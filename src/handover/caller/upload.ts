@@ -10,6 +10,7 @@ import { type Entry, hashValue, listTree, readDigest, sumSizes } from '../../pro
 import { InterruptedError, sendFiles } from '../../project/rsync.ts';
 import { readSizeLimitBytes, sumTreeSizes } from '../../project/size-limit.ts';
 import { selectSendable, type Tree } from '../../project/tree.ts';
+import { logIfHandoverBug } from '../error-log.ts';
 import type { Moves } from '../node/relocation.ts';
 import type { Copy } from '../node/store.ts';
 import { buildRepository } from '../repository.ts';
@@ -72,6 +73,7 @@ async function uploadRepository(
     root = await createTemporaryDirectory();
     commit = buildRepository(project, policy, `${root}/.git`, bytesMax);
   } catch (error) {
+    logIfHandoverBug(error);
     session.notify?.(`skipped the git repository: ${(error as Error).message}`);
     return undefined;
   }

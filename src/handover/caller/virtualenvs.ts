@@ -1,6 +1,7 @@
 /** Adds the project's inactive virtualenvs to a snapshot, because a script may activate one. */
 import { findRealPath } from '../../project/listing.ts';
 import type { Request } from '../../core/wire/request.ts';
+import { logIfHandoverBug } from '../error-log.ts';
 import { isSystemPath } from '../paths.ts';
 import type { Python } from '../python.ts';
 import { addVirtualenv, listVirtualenvs, type Snapshot } from '../snapshot.ts';
@@ -32,6 +33,7 @@ export async function addInactiveVirtualenvs(
       await checkLastVirtualenv(session, request, candidate);
       result = candidate;
     } catch (error) {
+      logIfHandoverBug(error);
       session.notify?.(`skipped the virtualenv ${name}: ${(error as Error).message}`);
     }
   }

@@ -1,6 +1,7 @@
 /** Finds the commits that a job has made in the repository of its snapshot (`../repository.ts`). */
 import { existsSync, readdirSync } from 'node:fs';
 import { runGit } from '../../project/git.ts';
+import { logIfHandoverBug } from '../error-log.ts';
 
 /** The commits from which all new ones can be reached, or why that cannot be told. */
 export type NewCommits = { readonly tips: readonly string[] } | { readonly problem: string };
@@ -23,6 +24,7 @@ export function findCommits(snapshot: string, submitted: string): NewCommits {
     if (names.every((name) => SUBMITTED_OBJECT.test(name))) return { tips: [] };
     return { tips: listTips(snapshot, submitted) };
   } catch (error) {
+    logIfHandoverBug(error);
     return { problem: (error as Error).message };
   }
 }

@@ -9,6 +9,7 @@ import { listLoginMethods } from '../../ssh/ssh-config.ts';
 import { withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { failureReason } from '../../ssh/remote-command.ts';
 import { splitRemoteShellCommand } from '../../ssh/shell-options.ts';
+import { logIfHandoverBug } from '../error-log.ts';
 
 /** The nodes that a job may use, and the command that reaches them. */
 export type ReachabilityRequest = Pick<Request, 'remoteShell' | 'only' | 'exclude'>;
@@ -49,6 +50,7 @@ async function tryLogin(remoteShell: string, destination: string): Promise<strin
     if (status === 0) return undefined;
     return failureReason({ stdout, stderr: stderr || 'no response', status: 1 });
   } catch (error) {
+    logIfHandoverBug(error);
     return (error as Error).message;
   }
 }

@@ -12,6 +12,7 @@ import { fromBytes } from '../../os/processes/process-attributes.ts';
 import { printLine } from '../../os/streams/print.ts';
 import { printJson } from '../../cli/output.ts';
 import { listTree, readDigest, readDigests } from '../../project/listing.ts';
+import { logHandoverError, logIfHandoverBug } from '../error-log.ts';
 import { identify } from '../paths.ts';
 import { listChanging, markOpenFiles } from './changing-files.ts';
 import { findCommits } from './commits.ts';
@@ -99,15 +100,23 @@ export async function serve(): Promise<void> {
   delete process.env['SSH_AUTH_SOCK'];
   delete process.env['KRB5CCNAME'];
   for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => {});
+  // The caller shows only the last line of stderr.
+  process.on('uncaughtExceptionMonitor', logHandoverError);
   try {
     for await (const line of createInterface(process.stdin)) {
       const { op, args } = JSON.parse(line) as { op: keyof Handlers; args: unknown[] };
       printJson({ value: await Reflect.apply(handlers[op], undefined, args) });
     }
   } catch (error) {
+    logIfHandoverBug(error);
     printLine(2, (error as Error).message);
   }
-  if (pending) await rollBack(pending);
+  if (pending) {
+    await rollBack(pending).catch((error: unknown) => {
+      logIfHandoverBug(error);
+      throw error;
+    });
+  }
   process.exit();
 }
 

@@ -140,6 +140,15 @@ describe('dshd in the background', () => {
     expect(result.stderr).toContain('exiting after an unexpected error: Error: late\n');
   });
 
+  test('logs the stack of a failed task, and the cause of a crash', async () => {
+    const policy = join(directory, 'causes.mjs');
+    const fail = 'Promise.reject(new Error("task")); setTimeout(() => { throw error; });';
+    const error = 'const error = new Error("outer", { cause: new Error("inner") });';
+    writeFileSync(policy, `${error} setTimeout(() => { ${fail} }, 2000); export default () => 1;`);
+    const { stderr } = await dshd('--policy', policy);
+    expect(stderr).toMatch(/Error: task\n +at .*Caused by: Error: inner\n +at /s);
+  });
+
   test('starts despite the stale socket of a killed daemon', async () => {
     const pid = Number((await dshd('-b', '-p')).stdout);
     const identity = readProcess(pid)!;

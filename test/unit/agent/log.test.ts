@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { log, openAgentLog } from '../../../src/agent/log.ts';
+import { log, logIfBug, openAgentLog } from '../../../src/agent/log.ts';
 
 let directory: string;
 let path: string;
@@ -43,6 +43,14 @@ test.each([
   log.debug('d');
   expect(readLines()).toEqual(expected);
   expect(statSync(path).mode & 0o777).toBe(0o600);
+});
+
+test('a bug is logged with its causes, and an expected failure is not', () => {
+  openAgentLog(path, 'error');
+  logIfBug(new Error('the disk is full'));
+  logIfBug(new Error('outer', { cause: new TypeError('inner') }));
+  const headings = readLines().filter((line) => !line.startsWith('error     at '));
+  expect(headings).toEqual(['error Error: outer', 'error Caused by: TypeError: inner']);
 });
 
 test('an unknown level is an error', () => {
