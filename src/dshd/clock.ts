@@ -5,13 +5,13 @@
  * The monotonic clock of Node.js stops during suspend. With that clock, a laptop that resumes would
  * treat hours-old load reports as fresh, and gossip about nodes that have since gone down.
  */
-import { constants, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { constants } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { hasAccess, readText } from '../os/read-files.ts';
 import { describeReason } from '../os/system-error.ts';
+import { replaceFileSync } from '../os/write-files.ts';
 import type { Log } from './log.ts';
-import { orUndefined } from '../core/result.ts';
 
 /** The system clocks from which `createClock` derives its time. */
 interface ClockSources {
@@ -115,10 +115,8 @@ export function loadEpochFile(location: EpochLocation, log: Log): EpochFile {
 
   const save = (value: number): void => {
     try {
-      writeFileSync(`${path}.new`, `${value} ${reservedJobId}\n`);
-      renameSync(`${path}.new`, path);
+      replaceFileSync(path, `${value} ${reservedJobId}\n`);
     } catch (error) {
-      orUndefined(() => rmSync(`${path}.new`));
       log(
         `cannot save the start time in ${path}: ${describeReason(error)}; choose another directory with --state-dir`,
       );

@@ -1,7 +1,8 @@
 /** Remembers the hosts on which dsh has left files, so that `dshctl uninstall` can find them. */
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import * as v from 'valibot';
 import type { Infer } from '../core/schema.ts';
+import { replaceFile } from '../os/write-files.ts';
 import { getStateHome, HOME_STATE_DIRECTORY } from './private-directory.ts';
 import { listIfExists, readJson } from '../os/read-files.ts';
 
@@ -31,13 +32,11 @@ const usedHostSchema = v.object({
 export async function recordUsedHost(host: UsedHost): Promise<void> {
   if (host.destination.startsWith('slurm:')) return;
   const path = getRecordPath(host);
-  const temporary = `${path}.new-${process.pid}`;
   try {
     await mkdir(getDirectory(), { recursive: true, mode: 0o700 });
-    await writeFile(temporary, JSON.stringify(host));
-    await rename(temporary, path);
+    await replaceFile(path, JSON.stringify(host));
   } catch {
-    await rm(temporary, { force: true }).catch(() => {});
+    // The command continues without the record.
   }
 }
 

@@ -1,8 +1,9 @@
-/** Replaces small text files atomically. */
-import { randomUUID } from 'node:crypto';
+/** Replaces files atomically. */
 import { chmodSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { chmod, rename, rm, writeFile } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
+import { randomName } from './random-name.ts';
 import { readText } from './read-files.ts';
 import { describeReason, ignoreMissing } from './system-error.ts';
 
@@ -15,21 +16,56 @@ export function updateFile(path: string, text: string, mode: number): boolean {
   const isChanged = readText(path)?.trimEnd() !== text.trimEnd();
   if (isChanged) {
     const target = orUndefined(() => realpathSync(path), ignoreMissing) ?? path;
-    replaceFile(target, `${text.trimEnd()}\n`, mode);
+    try {
+      replaceFileSync(target, `${text.trimEnd()}\n`, { mode, flush: true });
+    } catch (error) {
+      throw new Error(`cannot write ${target}: ${describeReason(error)}`, { cause: error });
+    }
   }
   chmodSync(path, mode);
   return isChanged;
 }
 
-function replaceFile(path: string, text: string, mode: number): void {
-  const temporary = `${dirname(path)}/.dsh-${randomUUID()}`;
+/** How a file is replaced. */
+interface ReplaceOptions {
+  /** The exact permissions. By default, the umask determines them. */
+  readonly mode?: number;
+  /** Whether the contents reach the disk first, so that a crash cannot leave an empty file. */
+  readonly flush?: boolean;
+}
+
+/** Replaces a file atomically. Rejects with the system's error, and then leaves the old file. */
+export async function replaceFile(
+  path: string,
+  contents: string | Uint8Array,
+  options: ReplaceOptions = {},
+): Promise<void> {
+  const temporary = chooseTemporaryPath(path);
   try {
-    writeFileSync(temporary, text, { mode, flag: 'wx', flush: true });
-    chmodSync(temporary, mode);
+    await writeFile(temporary, contents, { ...options, flag: 'wx' });
+    if (options.mode !== undefined) await chmod(temporary, options.mode);
+    await rename(temporary, path);
+  } catch (error) {
+    await rm(temporary).catch(() => {});
+    throw error;
+  }
+}
+
+/** Replaces a file atomically, and blocks meanwhile. The agent must use `replaceFile` instead. */
+export function replaceFileSync(path: string, text: string, options: ReplaceOptions = {}): void {
+  const temporary = chooseTemporaryPath(path);
+  try {
+    writeFileSync(temporary, text, { ...options, flag: 'wx' });
+    if (options.mode !== undefined) chmodSync(temporary, options.mode);
     renameSync(temporary, path);
   } catch (error) {
     // The file may not exist, and the first error is the one to report.
     orUndefined(() => rmSync(temporary));
-    throw new Error(`cannot write ${path}: ${describeReason(error)}`, { cause: error });
+    throw error;
   }
+}
+
+/** Returns a unique path beside `path`. Its name contains the name of that file. */
+function chooseTemporaryPath(path: string): string {
+  return `${dirname(path)}/.dsh-${basename(path)}-${randomName(8)}`;
 }

@@ -1,6 +1,6 @@
 /** Packs the running dsh installation for other hosts. */
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm } from 'node:fs/promises';
 import { machine as localArchitecture } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { promisify } from 'node:util';
@@ -14,6 +14,7 @@ import {
   verifyPrivateDirectory,
 } from '../../installation/private-directory.ts';
 import { listNames } from '../../os/read-files.ts';
+import { replaceFile } from '../../os/write-files.ts';
 
 /** Returns whether there is a Node.js that can be copied to a host of that architecture. */
 export function canSendNodejs(architecture: string): boolean {
@@ -53,16 +54,10 @@ async function cacheArchive(name: string, archive: Uint8Array): Promise<void> {
   const directory = `${parent}/archives`;
   await mkdir(directory, { recursive: true });
   for (const old of listNames(directory)) {
-    if (!old.startsWith(installationDigest())) await rm(`${directory}/${old}`);
+    if (!old.includes(installationDigest())) await rm(`${directory}/${old}`);
   }
 
-  const temporary = `${directory}/${name}.new-${process.pid}`;
-  try {
-    await writeFile(temporary, archive, { flush: true });
-    await rename(temporary, `${directory}/${name}`);
-  } finally {
-    await rm(temporary, { force: true });
-  }
+  await replaceFile(`${directory}/${name}`, archive, { flush: true });
 }
 
 async function packInstallation(architecture: string, withNodejs: boolean): Promise<Uint8Array> {

@@ -6,7 +6,7 @@
  * Profiles stay on the local node, so a run on one node also speeds up the first run on any other.
  */
 import { createHash } from 'node:crypto';
-import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ControlCommand, USED_PATHS_MAX } from '../../../core/wire/file-server.ts';
@@ -17,6 +17,7 @@ import {
 } from '../../../installation/private-directory.ts';
 import { readText } from '../../../os/read-files.ts';
 import type { CommandContext } from '../../../export-policy/command-grants.ts';
+import { replaceFile } from '../../../os/write-files.ts';
 import { findForwardedMount, type MountOptions, planMounts } from '../mounts/mount-plan.ts';
 import type { FilesystemSharing } from '../mounts/shared-filesystems.ts';
 
@@ -153,13 +154,8 @@ function addPaths(ages: PathAges, paths: readonly string[]): PathAges {
 async function writeProfile(parent: string, name: string, ages: PathAges): Promise<void> {
   const directory = `${verifyPrivateDirectory(parent, { create: true })}/profiles`;
   await mkdir(directory, { recursive: true });
-  const temporary = `${directory}/${name}.${process.pid}`;
-  try {
-    await writeFile(temporary, [...ages].map(([path, age]) => `${age} ${path}\n`).join(''));
-    await rename(temporary, `${directory}/${name}`);
-  } finally {
-    await rm(temporary, { force: true });
-  }
+  const lines = [...ages].map(([path, age]) => `${age} ${path}\n`);
+  await replaceFile(`${directory}/${name}`, lines.join(''));
   await evictProfiles(directory);
 }
 
