@@ -41,10 +41,10 @@ export async function writeReport(
     const shown = bench === 'links' ? runs : runs.slice(-1);
     const rows = shown.flatMap((run) => run.rows);
     const chart = charts.get(bench);
-    if (chart) writeFileSync(join(directory, chart.file), chart.draw(rows));
+    if (chart) writeFileSync(join(directory, 'images', chart.file), chart.draw(rows));
     page = fillMarkers(page, bench, [
       chart
-        ? `![${chart.title}](${chart.file})`
+        ? `![${chart.title}](images/${chart.file})`
         : formatComparison(SHOWN_IN_FULL.includes(bench) ? rows : rows.slice(0, 1)),
       ...shown.map((run) => `\`${formatConditions(run)}\` ([data](benchmarks/${bench}.json))`),
     ]);

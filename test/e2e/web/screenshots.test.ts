@@ -133,7 +133,7 @@ describe('screenshots', { tags: ['chromium', 'tmux'] }, () => {
       await page.locator('.chart canvas').first().waitFor();
       await page.locator('section.gpus').getByText('allocated').first().waitFor();
       if (isVariableOn(process.env, 'DSH_SCREENSHOTS')) {
-        writeFileSync(`${projectDirectory}/docs/screenshots/top.svg`, top);
+        writeFileSync(`${projectDirectory}/docs/images/top.svg`, top);
       }
       const sizes = [top.length, (await takeScreenshot(page, 'page')).length];
       // Explain a compile job, because only those were placed by comparing costs.

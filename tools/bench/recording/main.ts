@@ -1,4 +1,4 @@
-/** Records the terminal session that the README shows, as docs/recording.svg. */
+/** Records the terminal session that the README shows, as docs/images/recording.svg. */
 import { writeFileSync } from 'node:fs';
 import { projectDirectory } from '../../lab/project-paths.ts';
 import { cleanUpOnSignal } from '../../lab/signal-cleanup.ts';
@@ -12,7 +12,7 @@ const TITLE = 'The same build on one simulated node and on five, sped up';
 const BYTES_MAX = 150_000;
 
 const program = createProgram('record')
-  .description('Record a build on one node and on five as docs/recording.svg. Needs root.')
+  .description('Record a build on one node and on five as docs/images/recording.svg. Needs root.')
   .option('--quick', 'record a shorter session as build/recording.svg')
   .addHelpText(
     'after',
@@ -28,7 +28,7 @@ async function record(isQuick: boolean): Promise<void> {
   const cleanup = cleanUpOnSignal(context.close);
   try {
     const svg = renderAnimation(TITLE, await recordSession(context));
-    const file = `${projectDirectory}/${isQuick ? 'build' : 'docs'}/recording.svg`;
+    const file = `${projectDirectory}/${isQuick ? 'build' : 'docs/images'}/recording.svg`;
     writeFileSync(file, svg);
     const bytes = Buffer.byteLength(svg);
     if (bytes > BYTES_MAX) {

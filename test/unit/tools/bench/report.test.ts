@@ -31,6 +31,8 @@ it('stores a run, and shows its first measurement with its conditions', async ()
 it('finds the published tables and charts in step with the data', { tags: ['slow'] }, async () => {
   const files = readdirSync(join(docs, 'benchmarks')).map((name) => join(docs, 'benchmarks', name));
   await writeReport(files, copy);
-  const charts = readdirSync(copy).filter((name) => name.endsWith('.svg'));
+  const charts = readdirSync(join(copy, 'images'))
+    .filter((name) => name.endsWith('.svg'))
+    .map((name) => `images/${name}`);
   for (const file of ['benchmarks.md', ...charts]) expect(read(docs, file)).toBe(read(copy, file));
 });
