@@ -29,7 +29,10 @@
 	do { \
 		(item)->link.previous = (list)->last; \
 		(item)->link.next = NULL; \
-		*((list)->last == NULL ? &(list)->first : &(list)->last->link.next) = (item); \
+		if ((list)->last == NULL) \
+			(list)->first = (item); \
+		else \
+			(list)->last->link.next = (item); \
 		(list)->last = (item); \
 	} while (0)
 
@@ -38,17 +41,24 @@
 	do { \
 		(item)->link.previous = NULL; \
 		(item)->link.next = (list)->first; \
-		*((list)->first == NULL ? &(list)->last : &(list)->first->link.previous) = (item); \
+		if ((list)->first == NULL) \
+			(list)->last = (item); \
+		else \
+			(list)->first->link.previous = (item); \
 		(list)->first = (item); \
 	} while (0)
 
 /* Removes an item from the list that contains it. */
 #define LIST_UNLINK(list, item, link) \
 	do { \
-		*((item)->link.previous == NULL ? &(list)->first : &(item)->link.previous->link.next) = \
-			(item)->link.next; \
-		*((item)->link.next == NULL ? &(list)->last : &(item)->link.next->link.previous) = \
-			(item)->link.previous; \
+		if ((item)->link.previous == NULL) \
+			(list)->first = (item)->link.next; \
+		else \
+			(item)->link.previous->link.next = (item)->link.next; \
+		if ((item)->link.next == NULL) \
+			(list)->last = (item)->link.previous; \
+		else \
+			(item)->link.next->link.previous = (item)->link.previous; \
 	} while (0)
 
 #endif
