@@ -12,7 +12,7 @@
 typedef struct napi_env *napi_env;
 typedef struct napi_value *napi_value;
 typedef struct napi_callback_info *napi_callback_info;
-/* A result of NULL is `undefined`. */
+/* A function that JavaScript calls. A result of NULL is `undefined`. */
 typedef napi_value (*napi_callback)(napi_env, napi_callback_info);
 
 int napi_create_array(napi_env, napi_value *result);

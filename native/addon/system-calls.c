@@ -14,7 +14,7 @@
 #include "descriptors.h"
 #include "node-api.h"
 
-/* Every function takes a descriptor, then optionally a message, and then optionally a number. */
+/* The arguments of every function: a descriptor, then optionally a message, and then optionally a number. */
 struct arguments {
 	int descriptor;
 	struct iovec message;

@@ -6,7 +6,7 @@
 
 #include "memory.h"
 
-/* A buffer whose capacity exceeds this limit frees its memory when it becomes empty. */
+/* The largest capacity that an empty buffer retains. A larger one frees its memory when it becomes empty. */
 enum { RETAINED_BYTES_MAX = 1024 * 1024 };
 
 size_t buffer_length(const struct buffer *buffer)

@@ -9,7 +9,7 @@
 struct buffer {
 	uint8_t *bytes;
 	size_t capacity;
-	/* The queued bytes are bytes[start] to bytes[end - 1]. */
+	/* The bounds of the queued bytes, which are bytes[start] to bytes[end - 1]. */
 	size_t start;
 	size_t end;
 };

@@ -6,7 +6,7 @@
 
 /* A deadline that never expires. */
 #define NEVER INT64_MAX
-/* When a login session is stopped, all of its processes get SIGTERM within this time. */
+/* The time within which all processes of a login session get SIGTERM when that session is stopped. */
 enum { SESSION_STOP_MS = 1000 };
 
 /* Returns the time on CLOCK_MONOTONIC. All deadlines except leases use this clock. */

@@ -113,9 +113,9 @@ static bool is_up_to_date(const struct file_report *expected, const struct file_
 }
 
 /*
- * A stricter version of is_up_to_date, for attributes that may come from the NFS client's cache. This function
- * treats a ctime that is older than expected as stale, because a change of permissions or links alters only
- * ctime. In contrast, is_up_to_date checks attributes that are fresh from the server, and tolerates an older
+ * Returns whether attributes that may come from the NFS client's cache are up to date. Unlike is_up_to_date,
+ * this function treats a ctime that is older than expected as stale, because a change of permissions or links
+ * alters only ctime. is_up_to_date checks attributes that are fresh from the server, and tolerates an older
  * ctime because some filesystems synthesize ctime.
  */
 static bool is_cache_up_to_date(const struct file_report *expected, const struct file_report *seen)

@@ -19,9 +19,10 @@
 /* The registry's name in /.dsh. */
 #define COMMAND_REGISTRY_NAME "commands"
 /*
- * A stream socket next to it. Before a command with redirected output starts, the runner connects and sends its
- * 32-bit ID. `dsh-files mount` then sends one byte at a time to request a flush. The runner responds with 32 bits:
- * 0 once all output so far is in its file, or 1 if some is lost.
+ * The name of the flush socket, a stream socket next to the registry. Before a command with redirected output
+ * starts, the runner connects and sends its 32-bit ID. `dsh-files mount` then sends one byte at a time to
+ * request a flush. The runner responds with 32 bits: 0 once all output so far is in its file, or 1 if some is
+ * lost.
  */
 #define FLUSH_SOCKET_NAME "output"
 
@@ -35,7 +36,7 @@
 enum changes_in_flight {
 	CHANGES_NONE,
 	CHANGES_IN_FLIGHT,
-	/* They wait for a disk that does not respond. */
+	/* The changes wait for a disk that does not respond. */
 	CHANGES_BLOCKED,
 };
 

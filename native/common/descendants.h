@@ -38,10 +38,13 @@ struct descendants {
 	size_t count;
 };
 
-/* Says which processes list_descendants skips, along with their own descendants. */
+/* The rules for which processes list_descendants skips, along with their own descendants. */
 struct descendant_filter {
 	struct descendants excluded;
-	/* If not 0, the processes of other sessions are skipped, but not their descendants in this one. */
+	/*
+	 * The session to list, or 0 for all. The processes of other sessions are skipped, but not their
+	 * descendants in this one.
+	 */
 	pid_t session;
 	/* Whether to stop each of the others as soon as it is found, so that it cannot fork again. */
 	bool sends_sigstop;
@@ -64,7 +67,7 @@ void read_process_stat(pid_t pid, uint64_t fields[STAT_FIELD_COUNT]);
  * Reading `stat` instead would wait for a process in execve(2), which may itself be waiting for the caller.
  */
 const char *read_status_field(int proc, pid_t pid, const char *label, char text[STATUS_BYTES]);
-/* Like read_status_field, but returns the field as a process ID, or 0. */
+/* Returns a field of a thread's `status` file as a process ID, or 0. See read_status_field. */
 pid_t read_status_pid(int proc, pid_t pid, const char *label);
 /*
  * Returns the lowest descriptor of a process, from `first` on, whose link in /proc is `target`. It compares the text,

@@ -15,9 +15,9 @@
 
 enum {
 	/*
-	 * The fallback loop of close_descriptor_range closes only descriptors below this limit. The kernel
-	 * assigns the lowest free number, so a process has a higher descriptor only if it has had this many
-	 * open at once.
+	 * The number at which the fallback loop of close_descriptor_range stops closing descriptors. The
+	 * kernel assigns the lowest free number, so a process has a higher descriptor only if it has had this
+	 * many open at once.
 	 */
 	OPEN_DESCRIPTORS_MAX = 65536,
 };

@@ -8,8 +8,8 @@
 #include <sys/uio.h>
 
 /*
- * If descriptor 0, 1 or 2 is closed, opens /dev/null in its place, so that no other file gets that number.
- * Returns false and sets errno if /dev/null cannot be opened.
+ * Opens /dev/null in place of each of the descriptors 0, 1 and 2 that is closed, so that no other file gets
+ * that number. Returns false and sets errno if /dev/null cannot be opened.
  */
 bool open_missing_standard_descriptors(void);
 /* Replaces stdin and stdout with /dev/null if their bits are in `mask`. stderr stays, for diagnostics. */
@@ -31,9 +31,9 @@ void set_nonblocking(int descriptor);
 void enlarge_send_buffer(int socket);
 /* Reads the start of a file into `text`, and returns that string. It is empty on failure. See openat(2). */
 char *read_small_file(int directory, const char *path, char *text, size_t size);
-/* Like read_small_file, but reads the target of a symbolic link. */
+/* Reads the target of a symbolic link into `text`, and returns that string. It is empty on failure. */
 char *read_symlink(int directory, const char *path, char *text, size_t size);
-/* Like read_symlink, but reads the link in /proc for one of this process's descriptors, such as `pipe:[123]`. */
+/* Reads the link in /proc for one of this process's descriptors, such as `pipe:[123]`, as read_symlink does. */
 char *read_descriptor_link(int descriptor, char *text, size_t size);
 /* Writes `text` to an existing file, such as one in /proc. Returns false and sets errno on failure. */
 bool write_setting(const char *path, const char *text);

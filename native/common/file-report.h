@@ -1,6 +1,7 @@
 /*
- * A file report is a snapshot of a file's attributes, such as its size and times. One node sends it to another,
- * which checks that it sees the file in the same state. src/core/wire/file-report.ts specifies the encoding.
+ * File reports, which are snapshots of a file's attributes, such as its size and times. One node sends a
+ * report to another, which checks that it sees the file in the same state. src/core/wire/file-report.ts
+ * specifies the encoding.
  */
 #ifndef DSH_FILE_REPORT_H
 #define DSH_FILE_REPORT_H
@@ -19,10 +20,13 @@ struct file_report {
 	enum report_kind kind;
 	/* The size of the file. */
 	uint64_t bytes;
-	/* On NFS, both times come from the NFS server's clock, but a program can set mtime to any value. */
+	/*
+	 * The file's times. On NFS, both come from the NFS server's clock, but a program can set mtime to any
+	 * value.
+	 */
 	uint64_t mtime_ns;
 	uint64_t ctime_ns;
-	/* Not transmitted, so it is 0 in a report from another node. */
+	/* The inode number. It is not transmitted, so it is 0 in a report from another node. */
 	uint64_t inode;
 	size_t path_length;
 	const char *path;

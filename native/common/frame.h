@@ -13,7 +13,7 @@
 #include "frames.generated.h"
 
 enum {
-	/* stdin, stdout and stderr, which are streams 0 to 2. */
+	/* The number of standard streams: stdin, stdout and stderr, which are streams 0 to 2. */
 	STREAM_COUNT = 3,
 	/* The stream for input typed at the client's terminal. */
 	KEYBOARD_STREAM = 3,
@@ -34,7 +34,7 @@ enum inherited_kind {
 	/* A device that is alike on all nodes, such as /dev/null. */
 	INHERITED_DEVICE = 2,
 	INHERITED_STREAM = 3,
-	/* Only occupies the number. Reading, writing, locking and reopening it fail. */
+	/* A descriptor that only occupies the number. Reading, writing, locking and reopening it fail. */
 	INHERITED_PLACEHOLDER = 4,
 };
 
@@ -75,7 +75,7 @@ struct frame {
 	uint8_t type;
 	const uint8_t *payload;
 	size_t length;
-	/* After FRAME_INVALID: what is wrong with the frame. */
+	/* What is wrong with the frame, after FRAME_INVALID. */
 	char error[64];
 };
 

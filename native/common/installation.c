@@ -24,11 +24,10 @@
 enum { LOCK_DESCRIPTOR_MIN = 63 };
 
 /*
- * On SIGUSR1, Node.js opens a debugger port through which every local user can run code. To make opening the
- * port fail, dsh passes --inspect-port with a multicast address, to which Linux never binds a TCP socket.
- *
- * The obvious remedies do not work: --disable-sigusr1 does not exist in Node.js 20, and a signal handler in
- * JavaScript would be installed too late.
+ * The option that disables the debugger port, which Node.js opens on SIGUSR1, and through which every local
+ * user can run code. It names a multicast address, to which Linux never binds a TCP socket, so that opening
+ * the port fails. The obvious remedies do not work: --disable-sigusr1 does not exist in Node.js 20, and a
+ * signal handler in JavaScript would be installed too late.
  */
 static char disable_debugger_option[] = "--inspect-port=[ff02::1]:0";
 
@@ -75,7 +74,7 @@ void lock_installation(void)
 	close(file);
 }
 
-/* Like build_installed_path, but prints why it failed. */
+/* Builds a path with build_installed_path, and prints the reason if that fails. */
 static bool build_installed_path_or_report(int levels_up, const char *name, char path[PATH_MAX])
 {
 	if (build_installed_path(levels_up, name, path))

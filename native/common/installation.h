@@ -38,7 +38,7 @@ void lock_installation(void);
  */
 void exec_nodejs(char *const arguments[]);
 
-/* Like exec_nodejs, but runs the script dist/NAME, and exits with EXIT_NOT_STARTED on failure. */
+/* Executes the script dist/NAME with exec_nodejs, and exits with EXIT_NOT_STARTED on failure. */
 _Noreturn void exec_script(const char *name, char *const arguments[]);
 
 #endif

@@ -39,7 +39,7 @@ enum {
 	NR_LANDLOCK_RESTRICT_SELF = 446,
 };
 
-/* openat2(2), 5.6. */
+/* The interface of openat2(2), from 5.6. */
 #if __has_include(<linux/openat2.h>)
 #include <linux/openat2.h>
 #else
@@ -59,7 +59,7 @@ static inline int statx(int directory, const char *path, int flags, unsigned wan
 }
 #endif
 
-/* Mounts in statx(2), 5.8. */
+/* The mount information of statx(2), from 5.8. */
 #ifndef STATX_MNT_ID
 #define STATX_MNT_ID 0x1000U
 #endif
@@ -76,7 +76,7 @@ static inline uint64_t mount_id_of(const struct statx *status)
 	return id;
 }
 
-/* seccomp_unotify(2), 5.0. */
+/* The interface of seccomp_unotify(2), from 5.0. */
 #ifndef SECCOMP_RET_USER_NOTIF
 struct seccomp_notif {
 	uint64_t id;
@@ -106,7 +106,7 @@ struct seccomp_notif_resp {
 #define SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP (1UL << 0)
 #endif
 
-/* landlock(7), 5.13 and later. These replace <linux/landlock.h>. */
+/* The constants of landlock(7), from 5.13 and later. These replace <linux/landlock.h>. */
 enum {
 	LANDLOCK_CREATE_RULESET_VERSION = 1,
 	LANDLOCK_RULE_PATH_BENEATH = 1,
@@ -121,7 +121,7 @@ enum {
 /* A flag of pidfd_open(2). */
 #define PIDFD_THREAD O_EXCL /* 6.9 */
 
-/* FUSE. A kernel ignores the flags that it does not know. */
+/* The constants of FUSE. A kernel ignores the flags that it does not know. */
 #ifndef FUSE_MAX_PAGES /* 4.20 */
 #define FUSE_MAX_PAGES (1 << 22)
 #define FUSE_CACHE_SYMLINKS (1 << 23)
@@ -140,7 +140,7 @@ enum {
 #define FUSE_SUPER_MAGIC 0x65735546
 #endif
 
-/* FUSE_TMPFILE, 6.1. It has its own name, because the preprocessor cannot test for an enumerator. */
+/* The opcode FUSE_TMPFILE, from 6.1. It has its own name, because the preprocessor cannot test for an enumerator. */
 enum { OPCODE_TMPFILE = 51 };
 
 /* Sets `max_pages` (4.20), which older headers declare as padding. */

@@ -1,7 +1,7 @@
 /*
- * A link is a buffered, non-blocking connection that carries frames between the agent and a client or runner.
- * This file also defines the watch list, which holds the descriptors that the client's or runner's event loop
- * passes to poll(2).
+ * Links, which are buffered, non-blocking connections that carry frames between the agent and a client or
+ * runner. This file also defines the watch list, which holds the descriptors that the client's or runner's
+ * event loop passes to poll(2).
  */
 #ifndef DSH_LINK_H
 #define DSH_LINK_H

@@ -38,7 +38,7 @@ static void grow(struct map *map)
 	free(old.slots);
 }
 
-/* Backward-shift deletion: moves later entries into the gap, so that no probe sequence stops early. */
+/* Moves later entries into the gap (backward-shift deletion), so that no probe sequence stops early. */
 static void close_gap(struct map *map, size_t gap)
 {
 	for (size_t index = (gap + 1) & (map->capacity - 1); map->slots[index].value != NULL;

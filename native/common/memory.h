@@ -31,7 +31,7 @@ struct arena {
 	size_t count;
 };
 
-/* Like allocate, but arena_free frees the memory. */
+/* Returns a zeroed array as allocate does, which arena_free frees. */
 void *arena_allocate(struct arena *arena, size_t count, size_t bytes);
 /* Frees all of an arena's memory. The arena must not be used again. */
 void arena_free(struct arena *arena);

@@ -21,10 +21,11 @@ enum mount_kind {
  * network filesystem, because that server might hang. Exits if the mount table exists but cannot be read.
  */
 enum mount_kind mount_kind_of_device(dev_t device);
-/* Like mount_kind_of_device, but reads an open mountinfo file. */
+/* Returns the kind of the filesystem whose st_dev is `device`, according to an open mountinfo file. */
 enum mount_kind mount_kind_in_table(FILE *mounts, dev_t device);
 /*
- * Like mount_kind_of_device, for the filesystem that contains `path`. Returns MOUNT_LOCAL if statx(2) fails.
+ * Returns the kind of the filesystem that contains `path`, as mount_kind_of_device does, or MOUNT_LOCAL if
+ * statx(2) fails.
  */
 enum mount_kind mount_kind_of_path(const char *path);
 

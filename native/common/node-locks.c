@@ -11,7 +11,10 @@
 #include <time.h>
 #include <unistd.h>
 
-/* This file exists on every node, users cannot remove it, and no other program has a reason to lock it. */
+/*
+ * The file that holds the locks. It exists on every node, users cannot remove it, and no other program has a
+ * reason to lock it.
+ */
 #define LOCK_FILE "/dev/full"
 
 enum {

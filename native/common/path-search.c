@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Avoids stat(2), which glibc before 2.33 does not export. */
+/* Returns whether `path` is a directory. Avoids stat(2), which glibc before 2.33 does not export. */
 static bool is_directory(const char *path)
 {
 	int directory = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);

@@ -9,14 +9,14 @@
 #include <limits.h>
 #include <sys/types.h>
 
-/* Selects one of the user's private directories. */
+/* One of the user's private directories. */
 enum private_directory_kind {
 	/*
-	 * /tmp/dsh-UID. For a single-user cluster, it holds the secret key, the daemon's socket and the
-	 * programs.
+	 * The directory /tmp/dsh-UID. For a single-user cluster, it holds the secret key, the daemon's socket
+	 * and the programs.
 	 */
 	PRIVATE_TEMPORARY,
-	/* /var/tmp/dsh-UID: detached jobs, the runtime history, and the cache of file contents. */
+	/* The directory /var/tmp/dsh-UID, for detached jobs, the runtime history, and the cache of file contents. */
 	PRIVATE_PERSISTENT,
 	/*
 	 * The directory of the agent's socket: $XDG_RUNTIME_DIR/dsh if only this user can access

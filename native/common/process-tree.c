@@ -13,11 +13,17 @@
 #include "signal-set.h"
 
 enum {
-	/* A signal that repeats sooner is not a second ^C: timeout(1) and npm send theirs twice. */
+	/*
+	 * The delay before the notice that ^C ends the grace period. A signal that repeats sooner is not a
+	 * second ^C: timeout(1) and npm send theirs twice.
+	 */
 	NOTICE_DELAY_MS = 300,
-	/* The tree may contain another user's processes, which cannot be killed. */
+	/* How long kill_tree keeps trying. The tree may contain another user's processes, which cannot be killed. */
 	KILL_TIMEOUT_MS = 2000,
-	/* If the tree still grows after this many scans, the processes found so far are killed. */
+	/*
+	 * The most scans in kill_descendants. If the tree still grows after that, the processes found so far
+	 * are killed.
+	 */
 	SCANS_MAX = 30,
 };
 
@@ -87,7 +93,10 @@ static bool was_told_to_stop(const struct process_tree *tree, pid_t pid)
 	return (read_process_status(pid).ignored & mask) != mask;
 }
 
-/* Skips the scan if it can, because /proc is slow to read. The caller frees `pids`. */
+/*
+ * Lists the processes of the tree. Skips the scan if it can, because /proc is slow to read. The caller frees
+ * `pids`.
+ */
 static struct descendants list_members(const struct process_tree *tree)
 {
 	struct descendants list = {0};
@@ -156,9 +165,10 @@ bool continue_termination(struct process_tree *tree, const char **notice)
 }
 
 /*
- * Each scan of /proc sends SIGSTOP to the processes that it finds. Scanning continues until two consecutive
- * scans find the same number of processes, which means that all were stopped before the second scan. A process
- * that is about to stop cannot fork, because the kernel restarts a fork if a signal is pending.
+ * Stops the descendants, and then kills them. Each scan of /proc sends SIGSTOP to the processes that it
+ * finds. Scanning continues until two consecutive scans find the same number of processes, which means that
+ * all were stopped before the second scan. A process that is about to stop cannot fork, because the kernel
+ * restarts a fork if a signal is pending.
  */
 void kill_descendants(pid_t root, struct descendant_filter filter)
 {

@@ -37,7 +37,7 @@ struct process_tree {
 };
 
 enum {
-	/* In place of a process group: the whole tree. */
+	/* The value that stands for the whole tree in place of a process group. */
 	ALL_GROUPS = -1,
 	/* How often to call continue_termination. Only a child's exit raises SIGCHLD. */
 	TERMINATION_POLL_MS = 100,
@@ -50,7 +50,10 @@ int reap_children(struct process_tree *tree);
  * ^C ends the grace period. `reached_group` is the process group that has already received the signal, or 0.
  */
 void forward_to_tree(struct process_tree *tree, int number, pid_t reached_group);
-/* Like forward_to_tree, but signals a whole process group. 0 stands for the one that the command leads. */
+/*
+ * Passes on a signal as forward_to_tree does, but to a whole process group. 0 stands for the one that the
+ * command leads.
+ */
 void forward_to_group(struct process_tree *tree, int number, pid_t group);
 /* Returns whether the command has died of a forwarded signal, or has exited after a forwarded SIGTERM. */
 bool has_exited_on_request(const struct process_tree *tree);

@@ -11,7 +11,7 @@
 
 enum { NAME_BYTES = 96 };
 
-/* The job takes `wanted` of the node's `total` units, or all of them if there are fewer. */
+/* An amount to lock. The job takes `wanted` of the node's `total` units, or all of them if there are fewer. */
 struct amount {
 	unsigned wanted, total;
 };
@@ -20,8 +20,9 @@ static int lock_file = -1;
 static int advertisement = -1;
 
 /*
- * Returns false if other jobs have locked too much. The range depends on the network namespace, as the
- * visibility of abstract sockets does, so that no job is blocked by a lock that its daemon cannot see.
+ * Locks an amount of one resource. Returns false if other jobs have locked too much. The range depends on the
+ * network namespace, as the visibility of abstract sockets does, so that no job is blocked by a lock that its
+ * daemon cannot see.
  */
 static bool lock_amount(const char *kind, const char *pool, struct amount amount)
 {

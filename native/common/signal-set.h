@@ -5,7 +5,7 @@
 #include <signal.h>
 #include <stdint.h>
 
-/* Points to a set of the given signals, which lasts until the end of the block. SIGNAL_SET(0) is empty. */
+/* A pointer to a set of the given signals, which lasts until the end of the block. SIGNAL_SET(0) is empty. */
 #define SIGNAL_SET(...) fill_signal_set(&(sigset_t){0}, (const int[]){__VA_ARGS__, 0})
 
 /* Makes `set` hold the signals in a list that ends with 0, and returns it. */

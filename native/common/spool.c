@@ -14,11 +14,11 @@
 #include "private-directory.h"
 
 enum {
-	/* The tail is written to the file once it has this size. */
+	/* The size at which the tail is written to the file. */
 	TAIL_BYTES_MAX = 256 * 1024,
 	/*
-	 * The file stays below this fraction of the space that is still free. However many spools there are, they
-	 * therefore stop growing before the disk is full.
+	 * The divisor that limits the file to a fraction of the space that is still free. However many spools
+	 * there are, they therefore stop growing before the disk is full.
 	 */
 	FREE_SPACE_DIVISOR = 10,
 };

@@ -18,7 +18,7 @@ enum {
 	TERMINAL_BYTES_MAX = 128 * 1024,
 	/* The result of read_packet if the terminal delivered only a status byte and no output. */
 	STATUS_ONLY = -2,
-	/* Pipe memory is limited per user, so only a stream that has carried this much gets more. */
+	/* How much a stream must carry before it gets a larger pipe, because pipe memory is limited per user. */
 	BULK_BYTES = 4 * STREAM_WINDOW_BYTES,
 };
 

@@ -19,7 +19,7 @@
 #include "spool.h"
 #include "write-barrier.h"
 
-/* Determines how to access a descriptor without blocking. */
+/* How to access a descriptor without blocking. */
 enum descriptor_kind {
 	/* A non-blocking descriptor, or a regular file, which is always ready. */
 	DESCRIPTOR_PLAIN,
@@ -37,7 +37,7 @@ enum descriptor_kind {
 
 /* The sending end of a stream. */
 struct source {
-	/* -1 once the source is closed. */
+	/* The descriptor to read, or -1 once the source is closed. */
 	int descriptor;
 	enum descriptor_kind kind;
 	uint32_t job;
@@ -58,7 +58,7 @@ struct source {
 	bool is_packet_mode;
 	/* True if the terminal has reported a change of its modes. */
 	bool has_new_modes;
-	/* If the receiving end is a terminal, the character that ends its input (usually ^D). Otherwise 0. */
+	/* The character that ends the input (usually ^D) if the receiving end is a terminal, and otherwise 0. */
 	uint8_t eof_char;
 	/* True if the last byte sent was not a newline. */
 	bool is_mid_line;
@@ -84,7 +84,7 @@ struct source {
 
 /* The receiving end of a stream. */
 struct sink {
-	/* -1 once the sink is closed. A terminal stays open until the job exits. */
+	/* The descriptor to write, or -1 once the sink is closed. A terminal stays open until the job exits. */
 	int descriptor;
 	enum descriptor_kind kind;
 	uint32_t job;

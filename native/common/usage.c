@@ -22,7 +22,7 @@ void usage_add(struct usage *total, const struct rusage *process)
 	total->peak_memory_bytes = MAX(total->peak_memory_bytes, (uint64_t)process->ru_maxrss * 1024);
 }
 
-/* Runs in the sampling thread. */
+/* Adds the usage of the running descendants to a sample. Runs in the sampling thread. */
 static void *add_running_processes(void *argument)
 {
 	struct usage *sample = argument;

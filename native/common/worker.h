@@ -25,7 +25,7 @@ struct worker {
 enum worker_state {
 	WORKER_RUNNING,
 	WORKER_DONE,
-	/* Still running after three seconds, so the user should be notified. Returned only once. */
+	/* The worker is still running after three seconds, so the user should be notified. Returned only once. */
 	WORKER_SLOW,
 	/* The timeout has expired. The thread keeps running until the process exits. */
 	WORKER_TIMED_OUT,

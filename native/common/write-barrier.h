@@ -12,7 +12,7 @@
 
 struct link;
 
-/* Commands whose IDs are this far apart share a slot, which at worst causes a needless barrier. */
+/* The number of slots. Commands whose IDs are this far apart share one, which at worst causes a needless barrier. */
 enum { WRITE_SLOT_COUNT = 128 };
 
 /* The sequence number of each command's latest acknowledged write. This is the content of the command registry. */

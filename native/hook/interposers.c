@@ -30,7 +30,10 @@ static struct {
 /* The descriptor that is to become the next program's stdout, or -1 if that is inherited. */
 static int next_output = -1;
 
-/* Every entry point calls this too, because the constructor of another library may start a program. */
+/*
+ * Looks up the real functions and joins the build, once. Every entry point calls this too, because the
+ * constructor of another library may start a program.
+ */
 __attribute__((constructor)) static void initialize(void)
 {
 	if (real.execve != NULL)
@@ -76,7 +79,7 @@ static char *append_quoted(char *end, const char *prefix, const char *text)
 	return stpcpy(end, "' ");
 }
 
-/* system(3) takes no environment, so its shell sets the variables for a second one. */
+/* Starts a command with system(3). That takes no environment, so its shell sets the variables for a second one. */
 static int start_by_system(const struct launch *launch)
 {
 	enum { TEXT_BYTES_MAX = 16384, QUOTED_BYTES_PER_BYTE_MAX = 4, SYNTAX_BYTES = 128 };

@@ -17,7 +17,7 @@
 #include "recipe/recipe-costs.h"
 #include "recipe/signature.h"
 
-/* One in this many short commands is measured again. */
+/* The sampling rate: one in this many short commands is measured again. */
 enum { REMEASURE_ONE_IN = 32 };
 
 static struct build_context build;
@@ -79,14 +79,20 @@ static int start_recipe_client(struct launch launch)
 	return result;
 }
 
-/* make waits for $(shell), whose value often describes the machine. It is the only command that gets a pipe. */
+/*
+ * Returns whether make is starting a $(shell) function, which is the only command that gets a pipe. make
+ * waits for it, and its value often describes the machine.
+ */
 static bool is_shell_function(const struct launch *launch)
 {
 	return own_kind == PROGRAM_MAKE && launch->output >= 0 && lseek(launch->output, 0, SEEK_CUR) < 0 &&
 	       errno == ESPIPE;
 }
 
-/* make lets a command inherit the jobserver's pipe only if it has `+` or $(MAKE). By default, make 4.4 has no such pipe. */
+/*
+ * Returns whether the command inherits the jobserver's pipe, which make allows only if it has `+` or $(MAKE).
+ * By default, make 4.4 has no such pipe.
+ */
 static bool inherits_jobserver(const struct launch *launch)
 {
 	const char *flags =
@@ -99,7 +105,10 @@ static bool inherits_jobserver(const struct launch *launch)
 	return descriptor > STDERR_FILENO && fcntl(descriptor, F_GETFD) == 0;
 }
 
-/* Apart from rustc, Cargo starts programs that belong on the local node: build scripts, git and `cargo run`. */
+/*
+ * Returns whether a command of Cargo compiles a crate. Apart from rustc, Cargo starts programs that belong on
+ * the local node: build scripts, git and `cargo run`.
+ */
 static bool compiles_crate(char *const argv[])
 {
 	for (; argv[0] != NULL && argv[1] != NULL; argv += 1)

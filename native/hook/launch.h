@@ -13,7 +13,7 @@ struct launch {
 	bool searches_path;
 	/* Makes the real call, and returns its result, which is 0 only on success. */
 	int (*start)(const struct launch *launch);
-	/* For posix_spawn only. */
+	/* The arguments that only posix_spawn has. */
 	pid_t *pid;
 	const posix_spawn_file_actions_t *actions;
 	const posix_spawnattr_t *attributes;

@@ -35,7 +35,7 @@ static void remove_entry(char **entry)
 	memmove(entry, entry + 1, count_strings(entry) * sizeof *entry);
 }
 
-/* Avoids strtoull(3), whose symbol depends on the version of glibc. */
+/* Parses a hexadecimal number without strtoull(3), whose symbol depends on the version of glibc. */
 static uint64_t parse_hex(const char *text)
 {
 	uint64_t value = 0;
@@ -119,7 +119,10 @@ char **add_build_context(const struct build_context *context, bool has_hook, cha
 	return storage;
 }
 
-/* A mere link does not count, because with LTO, its temporary files may not fit in memory. */
+/*
+ * Returns whether the command is a compilation that does not keep its temporary files. A mere link does not
+ * count, because with LTO, its temporary files may not fit in memory.
+ */
 static bool has_disposable_temporaries(char *const argv[])
 {
 	bool is_compilation = false;
@@ -132,7 +135,10 @@ static bool has_disposable_temporaries(char *const argv[])
 	return is_compilation;
 }
 
-/* TMPDIR needs no check, because compilers prefer it to TMP. */
+/*
+ * Returns whether the environment sets TMP, TEMP or TEMPDIR. TMPDIR needs no check, because compilers prefer
+ * it to TMP.
+ */
 static bool has_temporary_directory(char *const environment[])
 {
 	return find_variable(environment, "TMP=") != NULL || find_variable(environment, "TEMP=") != NULL ||

@@ -15,7 +15,7 @@
 #define PRELOAD_PREFIX "LD_PRELOAD="
 /* The argv[0] that makes the client run a recipe command. */
 #define RECIPE_CLIENT_NAME "dsh-recipe"
-/* The wrappers in bin/ pass the name dsh-make or dsh-build in this option. */
+/* The option in which the wrappers in bin/ pass the name dsh-make or dsh-build. */
 #define BUILD_NAME_OPTION "--dsh-name="
 
 /* The context. Its strings contain no newline. */
@@ -26,12 +26,15 @@ struct build_context {
 	uint64_t enclosing_recipe;
 	/* True if a trace is being recorded, so that short commands must be timed too. */
 	bool is_traced;
-	/* If positive, the recipe client's parent is ninja, and this descriptor is that process's stderr. */
+	/* The descriptor of ninja's stderr, which is positive only if the recipe client's parent is ninja. */
 	int ninja_stderr;
 	const char *client_path, *hook_path, *history_path;
-	/* Empty if nothing reads the build log. */
+	/* The path of the build log, or empty if nothing reads it. */
 	const char *log_path;
-	/* `TMP=DIRECTORY` in a remote command, where only `hook_path` applies besides. Otherwise empty. */
+	/*
+	 * The variable `TMP=DIRECTORY` in a remote command, where only `hook_path` applies besides. Otherwise
+	 * empty.
+	 */
 	const char *temporary_variable;
 };
 

@@ -15,7 +15,10 @@ static void start_command(struct command_words *words)
 	words->has_prefix = false;
 }
 
-/* Build tools pass a script last, after options such as `-c` or `-eu -o pipefail -c`. */
+/*
+ * Returns whether the current argument is a shell script. Build tools pass one last, after options such as
+ * `-c` or `-eu -o pipefail -c`.
+ */
 static bool is_at_script(const struct command_words *words)
 {
 	return words->argv[words->index + 1] == NULL && words->argv[words->index - 1][0] == '-' &&

@@ -10,13 +10,19 @@
 #include "clock.h"
 
 enum {
-	/* Signatures have their own part, so that thousands of stragglers cannot evict them. */
+	/*
+	 * The sizes of the table's two parts. Signatures have their own, so that thousands of stragglers
+	 * cannot evict them.
+	 */
 	SIGNATURE_ENTRY_COUNT = 8192,
 	STRAGGLER_ENTRY_COUNT = 16384,
 	TABLE_BYTES = HISTORY_HEADER_BYTES +
 	              (SIGNATURE_ENTRY_COUNT + STRAGGLER_ENTRY_COUNT) * sizeof(struct history_entry),
 	DAY_MS = 24 * 60 * 60 * 1000,
-	/* Makefiles change, so what a build has learned expires. A mark is never renewed, and so expires sooner. */
+	/*
+	 * The lifetimes of entries. Makefiles change, so what a build has learned expires. A mark is never
+	 * renewed, and so expires sooner.
+	 */
 	MEASUREMENT_DAYS = 30,
 	MARK_DAYS = 1,
 	/* The unit of `written_ticks`. It is fine enough to time a running measurement, and wraps after 198 days. */

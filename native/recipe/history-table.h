@@ -11,7 +11,7 @@
 
 /* The size of the file's header, which holds the local slots (recipe/local-slots.h). */
 enum { HISTORY_HEADER_BYTES = 512 };
-/* Enough for the path of the agent's socket with a suffix. */
+/* The buffer size for the table's path, which is enough for the path of the agent's socket with a suffix. */
 enum { HISTORY_PATH_BYTES = 128 };
 
 /* What an entry says about its commands. */
@@ -41,7 +41,7 @@ struct history_entry {
 
 /* One key's place in the table. */
 struct history {
-	/* Empty if there is no table. */
+	/* The table's path, or empty if there is no table. */
 	char path[HISTORY_PATH_BYTES];
 	off_t offset;
 	/* The entry as it was last read or written. */

@@ -13,7 +13,7 @@
 enum {
 	SLOTS_MIN = 3,
 	SLOTS_MAX = 16,
-	/* A command that has held its slot for this long is not about to exit. */
+	/* The age from which a slot is not worth waiting for, because its command is not about to exit. */
 	SHORT_AGE_MS_MAX = 50,
 	POLL_US = 500,
 };
@@ -50,7 +50,10 @@ static bool set_lock(int file, short type)
 	       0;
 }
 
-/* On success, leaves the file's offset at the slot. Otherwise, tells whether the slot may soon be free. */
+/*
+ * Tries to lock a slot. On success, leaves the file's offset at the slot. Otherwise, tells whether the slot
+ * may soon be free.
+ */
 static bool try_lock(int file, int index, bool *is_worth_waiting)
 {
 	struct holder holder = {0};

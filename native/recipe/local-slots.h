@@ -10,7 +10,7 @@
 
 #include <sys/types.h>
 
-/* Each kind has its own slots, because a command of unknown cost may keep one for a long time. */
+/* The kinds of slots. Each kind has its own, because a command of unknown cost may keep one for a long time. */
 enum slot_kind { SLOT_SHORT, SLOT_UNKNOWN };
 
 /*

@@ -17,7 +17,7 @@ enum {
 	INTERPRETER_DEPTH_MAX = 4
 };
 
-/* The linker defines this symbol as the ELF header of the program or library that contains this code. */
+/* Refers to the ELF header of the program or library that contains this code. The linker defines this symbol. */
 extern const ElfW(Ehdr) __ehdr_start __attribute__((visibility("hidden")));
 
 static const char *const names_by_kind[] = {
@@ -64,9 +64,9 @@ bool is_build_tool(enum program_kind kind)
 /* What the headers of a native ELF file say. */
 struct elf_traits {
 	bool is_dynamic;
-	/* GCC's AddressSanitizer aborts unless it is the first library. */
+	/* True if the program needs GCC's AddressSanitizer, which aborts unless it is the first library. */
 	bool needs_asan;
-	/* GNU make exports the functions of its plugin interface, whatever its file is called. */
+	/* True for GNU make, which exports the functions of its plugin interface, whatever its file is called. */
 	bool is_make;
 };
 

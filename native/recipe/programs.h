@@ -18,11 +18,14 @@ enum program_kind {
 	PROGRAM_SCCACHE,
 	/* dsh or distcc, which places its command itself. */
 	PROGRAM_DISTRIBUTOR,
-	/* The remaining kinds are build tools: the commands that they start are recipe commands. */
+	/*
+	 * make, the first of the build tools. The commands that this and the remaining kinds start are recipe
+	 * commands.
+	 */
 	PROGRAM_MAKE,
 	PROGRAM_NINJA,
 	PROGRAM_CARGO,
-	/* As a build tool, ccache serves hits locally, and only the compiler runs of its misses are distributed. */
+	/* ccache, which as a build tool serves hits locally. Only the compiler runs of its misses are distributed. */
 	PROGRAM_CCACHE,
 	/* dsh-make or dsh-build. */
 	PROGRAM_DSH_BUILD,

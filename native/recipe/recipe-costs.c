@@ -10,16 +10,25 @@
 
 enum {
 	/*
-	 * A command that takes at least this much CPU time is worth running remotely. For comparison,
-	 * dispatching a command costs the local node 2 to 5 ms of CPU time, and also adds overhead on the
-	 * remote node. A distant node needs more (src/core/placement/build-commands.ts).
+	 * The CPU time from which a command is worth running remotely. For comparison, dispatching a command
+	 * costs the local node 2 to 5 ms of CPU time, and also adds overhead on the remote node. A distant
+	 * node needs more (src/core/placement/build-commands.ts).
 	 */
 	LONG_COST_MS_MIN = 20,
-	/* Any real compiler takes this long, and one tiny source file says nothing about the next. */
+	/*
+	 * The same threshold for a compilation. Any real compiler takes this long, and one tiny source file
+	 * says nothing about the next.
+	 */
 	LONG_COMPILATION_MS_MIN = 5,
-	/* Beyond this elapsed time, measuring a command costs next to nothing, and the user may see it running. */
+	/*
+	 * The longest elapsed time of a short command. Beyond it, measuring a command costs next to nothing,
+	 * and the user may see it running.
+	 */
 	SHORT_RUN_MS_MAX = 100,
-	/* If the first measurement of a signature is still running after this time, the signature counts as long. */
+	/*
+	 * How long to wait for the first measurement of a signature. If it is still running then, the
+	 * signature counts as long.
+	 */
 	MEASUREMENT_AGE_MS_MAX = 20,
 	MEASUREMENT_POLL_MS = 2,
 	/* The weight of earlier runs in the average CPU time, relative to a new one. */

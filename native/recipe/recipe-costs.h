@@ -14,7 +14,7 @@ enum recipe_cost {
 	COST_UNKNOWN,
 	/* Dispatching the command would cost the local node as much as running it. */
 	COST_SHORT,
-	/* Worth running on another node, at least on a fast link. */
+	/* The command is worth running on another node, at least on a fast link. */
 	COST_LONG,
 	/* The command starts a build tool or dsh. It runs locally and unthrottled, to share the jobserver. */
 	COST_RECURSIVE,

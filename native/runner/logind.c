@@ -17,7 +17,7 @@
 enum { METHOD_CALL = 1, METHOD_RETURN = 2, SIGNAL = 4 };
 enum { PATH = 1, INTERFACE = 2, MEMBER = 3, DESTINATION = 6, SIGNATURE = 8 };
 
-/* All supported architectures are little-endian. */
+/* The fixed header of a D-Bus message. All supported architectures are little-endian. */
 struct header {
 	uint8_t byte_order, type, flags, version;
 	uint32_t body_bytes, serial, fields_bytes;

@@ -207,7 +207,10 @@ static bool enforce_leases(struct runner *runner)
 	return runner->job_count > 0 || extend_idle_lease(runner);
 }
 
-/* The timeout of poll(2) does not advance during a suspend, so the leases are checked at intervals. */
+/*
+ * Returns the poll(2) timeout until the next check of the leases. They are checked at intervals, because that
+ * timeout does not advance during a suspend.
+ */
 static int lease_check_ms(const struct runner *runner)
 {
 	int64_t expiry_ms = next_expiry_ms(runner);
@@ -230,7 +233,7 @@ static void drain(struct runner *runner, bool is_node_stopping)
 			runner->jobs[i]->session_stop_deadline_ms = now_ms() + SESSION_STOP_MS;
 }
 
-/* Returns false if the runner must exit now. */
+/* Handles signals and shutdown notices. Returns false if the runner must exit now. */
 static bool handle_stop_requests(struct runner *runner)
 {
 	struct signalfd_siginfo info;

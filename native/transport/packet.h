@@ -41,17 +41,20 @@ enum packet_type {
 	/* The next bytes of the stream. */
 	PACKET_DATA = 1,
 	/*
-	 * From the local end only: starts `dshexec` with these space-separated arguments, and connects it to a new
-	 * stream. Stream numbers are never reused.
+	 * A request, from the local end only, to start `dshexec` with these space-separated arguments, and to
+	 * connect it to a new stream. Stream numbers are never reused.
 	 */
 	PACKET_OPEN,
 	/* Ends the stream in both directions. The payload is the end of its program's standard error. */
 	PACKET_CLOSE,
-	/* 4 bytes: how many more bytes the stream's receiver accepts. */
+	/* How many more bytes the stream's receiver accepts, as a 4-byte number. */
 	PACKET_CREDIT,
-	/* Empty. Asks for a PACKET_ACK. Small exchanges need none, because every packet acknowledges. */
+	/*
+	 * A request for a PACKET_ACK, without a payload. Small exchanges need none, because every packet
+	 * acknowledges.
+	 */
 	PACKET_ACK_REQUEST,
-	/* Empty. */
+	/* An acknowledgment, without a payload. */
 	PACKET_ACK,
 };
 

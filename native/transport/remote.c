@@ -36,23 +36,26 @@ struct pending_login {
 };
 
 struct remote_end {
-	/* The first member, so that open_stream can find the others. */
+	/* The state that both ends have. It is the first member, so that open_stream can find the others. */
 	struct transport transport;
 	const char *dshexec;
 	/* The control connection of the login that provides the current connection, or -1. */
 	int login;
 	/* How many logins have provided the connection. */
 	size_t login_count;
-	/* Oldest first. */
+	/* The logins that have not been chosen yet, oldest first. */
 	struct pending_login pending[PENDING_LOGINS_MAX];
 	size_t pending_count;
 };
 
 static pid_t runner_pid;
-/* If the login is gone before this time, SIGTERM has gone to its whole session. */
+/* The time until which the loss of the login means that SIGTERM has gone to its whole session. */
 static _Atomic int64_t session_stop_deadline_ms;
 
-/* The kernel reaps the runner, and may then give its PID to a process that is not a child of this one. */
+/*
+ * Signals the runner, unless it has been reaped. The kernel reaps it, and may then give its PID to a process
+ * that is not a child of this one.
+ */
 static void signal_runner(int number)
 {
 	int saved_errno = errno;
@@ -142,7 +145,10 @@ static void drop_pending(struct remote_end *self, size_t index)
 	close(login.output);
 }
 
-/* The local end has given up the older logins, but may have started the newer ones since it chose this one. */
+/*
+ * Makes a pending login the connection, and drops the older ones. The local end has given those up, but may
+ * have started the newer ones since it chose this one.
+ */
 static void switch_to_pending(struct remote_end *self, size_t index)
 {
 	struct pending_login login = take_pending(self, index);

@@ -4,9 +4,9 @@
 
 #include <stdbool.h>
 
-/* Makes standard input and output the remote end's connection, until it is replaced or lost. */
+/* The request that makes standard input and output the remote end's connection, until it is replaced or lost. */
 #define ATTACH_REQUEST "attach"
-/* Makes the remote end exit. */
+/* The request that makes the remote end exit. */
 #define STOP_REQUEST "stop"
 
 /* Forks the remote end, whose streams run the program `dshexec`. Returns false after printing an error. */

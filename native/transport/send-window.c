@@ -8,13 +8,17 @@
 enum {
 	/* The tolerated queueing delay, on top of half the base round-trip time. It absorbs Wi-Fi's jitter. */
 	TARGET_DELAY_MS = 40,
-	/* Acknowledgments per window. A stream that becomes active waits for at most one of these parts. */
+	/*
+	 * The number of acknowledgments per window. A stream that becomes active waits for at most one of
+	 * these parts.
+	 */
 	PART_COUNT = 4,
-	/* Less room than this counts as none, so that packets do not become tiny. */
+	/* The smallest allowance. Less room counts as none, so that packets do not become tiny. */
 	ALLOWANCE_BYTES_MIN = 1024,
 	/*
-	 * Excess delay may come from other traffic or a new route, and yielding to that would starve the transport.
-	 * So, as in BBR, an old base is measured again: with a tiny window, and for long enough to drain the queue.
+	 * How long a base round-trip time stays valid. Excess delay may come from other traffic or a new
+	 * route, and yielding to that would starve the transport. So, as in BBR, an old base is measured
+	 * again: with a tiny window, and for long enough to drain the queue.
 	 */
 	BASE_LIFETIME_MS = 4000,
 	BASE_LIFETIME_RTTS = 64,

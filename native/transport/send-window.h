@@ -21,7 +21,7 @@ struct send_window {
 	/* The round-trip time of the path with empty queues, or NEVER, and when it was measured. */
 	int64_t base_rtt_ms;
 	int64_t base_measured_ms;
-	/* While that time is being measured again, the number of samples still to take. */
+	/* The number of samples still to take while the base round-trip time is being measured again. */
 	int probe_samples_left;
 	/* The offset that follows the latest ACK_REQUEST. */
 	uint64_t requested_offset;

@@ -18,8 +18,9 @@
 
 enum {
 	/*
-	 * Frames are read ahead, so that a signal can pass earlier frames. The jobs' own flow control keeps this
-	 * backlog to STREAM_WINDOW_BYTES (frame.h) per busy input or output, and so usually far below this limit.
+	 * The limit on the frames that are read ahead, so that a signal can pass earlier frames. The jobs'
+	 * own flow control keeps this backlog to STREAM_WINDOW_BYTES (frame.h) per busy input or output, and
+	 * so usually far below this limit.
 	 */
 	FRAME_BACKLOG_BYTES_MAX = 256 * 1024 * 1024,
 	CREDIT_BATCH_BYTES = INITIAL_CREDIT_BYTES / 4,

@@ -13,7 +13,10 @@
 
 enum {
 	READ_BYTES = 256 * 1024,
-	/* Data stays within the window, so only a peer that provokes responses without reading them gets here. */
+	/*
+	 * The limit on the sequencer's log. Data stays within the window, so only a peer that provokes
+	 * responses without reading them gets here.
+	 */
 	LOG_BYTES_MAX = 2 * WINDOW_BYTES_MAX,
 	FINISH_TIMEOUT_MS = 1000,
 };

@@ -20,9 +20,9 @@ struct stream {
 	struct stream *next;
 	uint32_t number;
 	int socket;
-	/* At the local end, where to report why the stream has closed. Otherwise -1. */
+	/* Where the local end reports why the stream has closed. Otherwise -1. */
 	int error_output;
-	/* At the remote end, a pipe from the program's standard error, and what it printed last. Otherwise -1. */
+	/* The remote end's pipe from the program's standard error, and what it printed last. Otherwise -1. */
 	int error_input;
 	struct buffer error_tail;
 	/* How many more bytes the peer accepts, and how many have been delivered since the last CREDIT. */
@@ -52,7 +52,7 @@ struct transport {
 	int output;
 	/* The open streams, least recently served first. */
 	struct stream *streams;
-	/* Handles PACKET_OPEN. NULL at the local end, because a node must not start anything there. */
+	/* The handler of PACKET_OPEN. NULL at the local end, because a node must not start anything there. */
 	void (*open_stream)(struct transport *self, const struct packet *packet);
 	struct watch_list list;
 };

@@ -8,7 +8,7 @@
 
 #include "interception.h"
 
-/* A result other than 0 or an errno value: the kernel must execute the call itself. */
+/* The result, other than 0 or an errno value, which means that the kernel must execute the call itself. */
 enum { LEAVE_TO_KERNEL = -1 };
 
 /* The kernel's internal result of an interrupted call. It restarts the call, or fails it with EINTR. */

@@ -25,7 +25,7 @@
 #include "process-memory.h"
 #include "wire/wire.h"
 
-/* The pause between attempts doubles up to this limit. */
+/* The longest pause between attempts to lock. The pause doubles up to this limit. */
 enum { RETRY_MS_MAX = 32 };
 
 /* Reads the cached type and device of the file to lock. Fails for a process that is not dumpable. */
@@ -119,7 +119,7 @@ int report_connection(const struct call *call)
 	return is_reported ? LEAVE_TO_KERNEL : ENETDOWN;
 }
 
-/* Returns 0, an errno value or LEAVE_TO_KERNEL. */
+/* Performs the call on the file of its descriptor. Returns 0, an errno value or LEAVE_TO_KERNEL. */
 static int perform_call(const struct call *call)
 {
 	struct statx status;

@@ -15,7 +15,7 @@ static bool read_proc_link(int proc, const char *link, char path[PATH_MAX])
 	return *read_symlink(proc, link, path, PATH_MAX) != '\0';
 }
 
-/* If a path leads through /proc/self, returns the part below that. Otherwise returns NULL. */
+/* Returns the part of a path below /proc/self, or NULL if the path does not lead through that directory. */
 static const char *strip_proc_self(const char *name)
 {
 	if (strncmp(name, "/proc/self/", 11) == 0 || strncmp(name, "/proc/thread-self/", 18) == 0)

@@ -13,8 +13,10 @@
 #include "map.h"
 
 enum {
-	/* The fields of CONNECT and LISTEN that precede the path. */
-	/* Locally these calls do not wait, and programs expect no EINTR from them. So only an outage justifies one. */
+	/*
+	 * How long a request waits before a signal may interrupt it. Locally these calls do not wait, and
+	 * programs expect no EINTR from them. So only an outage justifies one.
+	 */
 	SIGNAL_DELAY_MS = 2000,
 };
 

@@ -23,10 +23,13 @@
 #include "servers.h"
 
 enum {
-	/* Deferring is a last resort, because a refusal then takes effect only when the SYN is retransmitted. */
+	/*
+	 * How long to wait for the agent's response before deferring the handshake. Deferring is a last
+	 * resort, because a refusal then takes effect only when the SYN is retransmitted.
+	 */
 	DEFER_BLOCKING_MS = 2000,
 	DEFER_NONBLOCKING_MS = 500,
-	/* The kernel's maximum, which lasts about four hours. */
+	/* How often the SYN is retransmitted: the kernel's maximum, which lasts about four hours. */
 	SYN_RETRIES_MAX = 127,
 };
 
@@ -103,7 +106,10 @@ static bool send_syn(struct handshake *self)
 	return is_sent;
 }
 
-/* Any user of the node can connect to the listener. Only one live connection can have the command's address. */
+/*
+ * Returns whether the peer of `socket` is `other`. Any user of the node can connect to the listener, but only
+ * one live connection can have the command's address.
+ */
 static bool is_connected_to(int socket, int other)
 {
 	union address peer = {.storage = {0}}, name = {.storage = {0}};
@@ -127,7 +133,10 @@ static int accept_relay(const struct handshake *self)
 	return -1;
 }
 
-/* Returns the result of the call. */
+/*
+ * Requests a connection from the agent, and starts to connect the command's socket. Returns the result of the
+ * call.
+ */
 static int begin_handshake(const struct call *call, struct handshake *self)
 {
 	struct endpoint endpoint = {.port = ntohs(call->address.ipv4.sin_port)};

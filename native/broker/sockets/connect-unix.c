@@ -16,8 +16,8 @@
 #include "socket-probe.h"
 
 /*
- * The temporary listeners are in the hidden root, which no other user can reach. It is the working directory of the
- * main thread, and this path is relative to /proc.
+ * The start of the temporary listeners' paths, relative to /proc. They are in the hidden root, which is the
+ * working directory of the main thread, and which no other user can reach.
  */
 static const char relay_prefix[] = "self/cwd/relay-";
 

@@ -27,11 +27,14 @@ struct connection {
 	/* The relay socket, or -1 until it is attached. */
 	int socket;
 	int watch_index;
-	/* Toward the agent: how many more bytes it accepts, and whether the socket has reached end of file. */
+	/* How many more bytes the agent accepts, and whether the socket has reached end of file. */
 	uint64_t credit_bytes;
 	bool has_sent_eof;
 	struct write_barrier write_barrier;
-	/* From the agent: what the socket has not accepted yet, and how much it has accepted since the last CREDIT. */
+	/*
+	 * The agent's data that the socket has not accepted yet, and how much it has accepted since the last
+	 * CREDIT.
+	 */
 	struct buffer pending;
 	size_t delivered_bytes;
 	bool has_received_eof;
@@ -75,7 +78,7 @@ void add_connection(uint32_t id, uint32_t command)
 	map_put(&connections_by_id, id, connection);
 }
 
-/* This also applies if the broker is killed. */
+/* Sets whether closing the socket resets its connection. This also applies if the broker is killed. */
 static void set_reset_on_close(int socket, bool is_on)
 {
 	setsockopt(socket, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = is_on}, sizeof(struct linger));
@@ -96,7 +99,7 @@ void attach_connection(uint32_t id, int socket)
 	wake_agent_link();
 }
 
-/* Returns how many bytes are done with. A socket that has failed takes all. */
+/* Writes to the relay socket, and returns how many bytes are done with. A socket that has failed takes all. */
 static size_t write_socket(struct connection *self, const uint8_t *bytes, size_t length)
 {
 	if (self->write_error != 0)
@@ -143,7 +146,7 @@ void watch_connections(struct watch_list *list, const struct link *link)
 	}
 }
 
-/* Returns true if there may be more to read. */
+/* Reads the relay socket once, and sends the result to the agent. Returns true if there may be more to read. */
 static bool read_socket(struct connection *self, struct link *link)
 {
 	/* The payload of DATA begins with the stream number, which is 0. */

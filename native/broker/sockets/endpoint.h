@@ -11,9 +11,9 @@
 struct endpoint {
 	uint8_t flags;
 	uint16_t port;
-	/* If not 0, the lower half of the inode number that `path` must have. */
+	/* The lower half of the inode number that `path` must have, or 0 for any. */
 	uint32_t inode;
-	/* For an IPv4 port, the address, or empty for the wildcard. */
+	/* The path of a Unix socket. For an IPv4 port, this is the address, or empty for the wildcard. */
 	char path[PATH_MAX];
 };
 

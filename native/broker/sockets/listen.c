@@ -17,7 +17,7 @@ static bool is_ephemeral_port(int proc, unsigned port)
 	return sscanf(range, "%u %u", &first, &last) == 2 && port >= first && port <= last;
 }
 
-/* Like describe_server. */
+/* Fills in the endpoint of a TCP server. Returns the same results as describe_server. */
 static int describe_tcp_server(const struct call *call, int socket, union address *name,
                                struct endpoint *endpoint)
 {
@@ -62,7 +62,7 @@ static int describe_server(const struct call *call, int socket, struct server *s
 	return LEAVE_TO_KERNEL;
 }
 
-/* Returns the result of the call. */
+/* Asks the agent to listen too, and then listens on the socket. Returns the result of the call. */
 static int start_listening(const struct call *call, int socket, struct server *server)
 {
 	struct socket_request request;

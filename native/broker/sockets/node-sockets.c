@@ -11,10 +11,13 @@
 #include "descriptors.h"
 #include "memory.h"
 
-/* Display N of the X Window System is at this port plus N. */
+/* The port of display 0 of the X Window System. Display N is at this port plus N. */
 enum { X11_FIRST_PORT = 6000 };
 
-/* NUL-terminated patterns, followed by an empty one. */
+/*
+ * The patterns of the ports, addresses and paths that stay the node's own. Each ends with a NUL, and an empty
+ * one follows the last.
+ */
 static const char *patterns = "";
 static bool shares_loopback;
 /* The port at which sshd forwards X11 for this login, or 0. */

@@ -19,14 +19,23 @@
 #include "descriptors.h"
 #include "map.h"
 
-/* The pause between two checks doubles within these bounds, because many servers only test whether a port is free. */
+/*
+ * The bounds of the pause between two checks. It starts short and doubles, because many servers only test
+ * whether a port is free.
+ */
 enum { POLL_MS_MIN = 2, POLL_MS_MAX = 250 };
-/* With very many servers, the pause grows further, so that their total cost stays bounded. */
+/*
+ * The pause per server, which raises the upper bound if there are very many, so that their total cost stays
+ * bounded.
+ */
 enum { POLL_MS_PER_SERVER = 2 };
 
 static struct map servers;
 
-/* An epoll instance forgets a socket when its last descriptor closes, and reports a hangup after shutdown(2). */
+/*
+ * Returns whether the server's socket still listens. An epoll instance forgets a socket when its last
+ * descriptor closes, and reports a hangup after shutdown(2).
+ */
 static bool is_socket_listening(const struct server *server)
 {
 	char path[32], text[256];

@@ -1,4 +1,4 @@
-/* The commands' listening sockets. agent-link.h explains "Locked". */
+/* The commands' listening sockets. agent-link.h declares their lock. */
 #ifndef DSH_SERVERS_H
 #define DSH_SERVERS_H
 
@@ -40,9 +40,9 @@ void serve_until_closed(struct server *server);
 int find_tcp_server(uint32_t command, const struct endpoint *endpoint);
 /* Returns true if a command listens on the Unix socket that has this file. */
 bool has_unix_server(const struct stat *status);
-/* Locked. Handles ACCEPT. */
+/* Handles ACCEPT. The caller holds sockets_lock. */
 void handle_accept(uint32_t server_id, uint32_t connection_id);
-/* Locked. Handles RESET, if `id` is a server's. */
+/* Handles RESET, if `id` is a server's. The caller holds sockets_lock. */
 void handle_server_reset(uint32_t id);
 
 #endif

@@ -31,7 +31,10 @@ static bool unpack_socketcall(struct call *call)
 	return true;
 }
 
-/* Returns 0 if a thread has taken over the call, and otherwise its result. */
+/*
+ * Starts a thread for a connect(2) that may be forwarded. Returns 0 if the thread has taken over the call,
+ * and otherwise the call's result.
+ */
 static int start_connect(struct call *call)
 {
 	const union address *address = &call->address;
@@ -54,7 +57,10 @@ static int start_connect(struct call *call)
 	return start_call(call, connect_tcp) ? 0 : ENOBUFS;
 }
 
-/* getaddrinfo(3) connects a datagram socket to each address that it has found, merely to sort them. */
+/*
+ * Reports a connect(2) to the file server, unless it is on a datagram socket. getaddrinfo(3) connects such a
+ * socket to each address that it has found, merely to sort them.
+ */
 static int report_unless_datagram(const struct call *call)
 {
 	int socket = duplicate_descriptor(call), type = get_socket_option(socket, SOL_SOCKET, SO_TYPE);
@@ -62,7 +68,10 @@ static int report_unless_datagram(const struct call *call)
 	return type == SOCK_DGRAM ? LEAVE_TO_KERNEL : report_connection(call);
 }
 
-/* Like start_connect, for a call that is not forwarded. An unreadable address counts as a network address. */
+/*
+ * Starts a thread that reports a network connect(2) that is not forwarded. Returns the same results as
+ * start_connect. An unreadable address counts as a network address.
+ */
 static int start_report(const struct call *call)
 {
 	/* IPv6 has its port at the same offset. */

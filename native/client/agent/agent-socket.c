@@ -72,7 +72,10 @@ bool append_socket_suffix(char path[SOCKET_PATH_BYTES], const char *suffix, stru
 	return copy_socket_path(path, full_path, outcome);
 }
 
-/* `process` is the name of a directory in /proc: a pid or "self". Returns false if that is unreadable. */
+/*
+ * Reads the IDs of a process's namespaces and root directory. `process` is the name of a directory in /proc:
+ * a pid or "self". Returns false if that is unreadable.
+ */
 static bool read_namespace_ids(const char *process, struct namespace_ids *ids)
 {
 	static const char *const parts[] = {"ns/net", "ns/mnt", "root"};
@@ -162,7 +165,10 @@ static enum agent_connect_result classify_connect_error(const char *path)
 	return error == EAGAIN ? AGENT_BUSY : AGENT_UNREACHABLE;
 }
 
-/* An agent sets the mtime of its socket to the time at which its version was installed (src/agent/agent.ts). */
+/*
+ * Returns whether the agent at `path` belongs to an earlier installation. An agent sets the mtime of its
+ * socket to the time at which its version was installed (src/agent/agent.ts).
+ */
 static bool is_outdated(const char *path, int64_t installed_ms)
 {
 	struct stat status;

@@ -20,15 +20,16 @@
 #include "signal-set.h"
 #include "start-agent.h"
 
-/* The agent's stderr file is named after its socket. */
+/* The suffix that turns the path of the agent's socket into that of its stderr file. */
 #define LOG_SUFFIX ".stderr"
 
 enum {
-	/* After this time, the user is told what dsh is waiting for. */
+	/* The time after which the user is told what dsh is waiting for. */
 	NOTICE_DELAY_MS = 10000,
 	PAUSE_MS_MAX = 500,
 	/*
-	 * An agent takes about 100 ms to start. On average, polling delays the connection by half an interval.
+	 * The initial pause between attempts. An agent takes about 100 ms to start. On average, polling
+	 * delays the connection by half an interval.
 	 */
 	POLL_INTERVAL_MS = 4,
 };

@@ -18,7 +18,10 @@ struct agent_connector {
 	int locked_log;
 	/* When the wait began, and when to tell the user about it (or NEVER), on the clock of now_ms. */
 	int64_t start_ms, notice_ms;
-	/* Read only once, so that an agent which this process starts cannot seem outdated. */
+	/*
+	 * When this version was installed. It is read only once, so that an agent which this process starts
+	 * cannot seem outdated.
+	 */
 	int64_t installed_ms;
 	/* The pid of the agent that this process started, or 0. */
 	long started_pid;

@@ -11,10 +11,13 @@
 
 #include "memory.h"
 
-/* From <linux/capability.h>, which musl-gcc cannot include. */
+/* Constants from <linux/capability.h>, which musl-gcc cannot include. */
 enum {
 	CAPABILITY_VERSION_3 = 0x20080522,
-	/* CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_DAC_READ_SEARCH, CAP_FOWNER and CAP_FSETID. */
+	/*
+	 * The capabilities that affect file access: CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_DAC_READ_SEARCH,
+	 * CAP_FOWNER and CAP_FSETID.
+	 */
 	FILE_CAPABILITIES = 0x1f,
 };
 

@@ -105,8 +105,8 @@ static int unavoidable_nice_value(void)
 }
 
 /*
- * If the hard limit is too low and cannot be raised, writes its ulimit letter and its value to `text`. Returns
- * the length of the text, or 0 if nothing was written.
+ * Writes the ulimit letter and the value of a hard limit to `text`, if that limit is too low and cannot be
+ * raised. Returns the length of the text, or 0 if nothing was written.
  */
 static int format_unliftable_limit(const struct required_limit *required_limit, char *text, size_t size)
 {

@@ -6,7 +6,7 @@
 
 /* The options of a build. */
 struct build_options {
-	/* `dsh-make` or `dsh-build`. */
+	/* The program's name: `dsh-make` or `dsh-build`. */
 	const char *name;
 	/* The build tool and its arguments. */
 	char **command;

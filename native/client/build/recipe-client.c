@@ -72,7 +72,10 @@ static bool try_fast_path(const struct history *history, enum recipe_cost cost)
 	return lock_local_slot(history->path, cost == COST_SHORT ? SLOT_SHORT : SLOT_UNKNOWN) >= 0;
 }
 
-/* A compiler needs no local trial run: its cost is known to be worth distributing. */
+/*
+ * Returns whether `name` runs a compiler, which needs no local trial run: its cost is known to be worth
+ * distributing.
+ */
 static bool is_compiler(const char *name)
 {
 	char path[PATH_MAX];
@@ -147,7 +150,10 @@ static void report_outcome(const struct progress *progress, const char *local_re
 		print_diagnostic("recipe failed on %s: %s", progress->node, strsignal(outcome->value));
 }
 
-/* If ninja has died, this process has been adopted by another, such as the user's systemd. */
+/*
+ * Returns whether a process is ninja. If ninja has died, this process has been adopted by another, such as
+ * the user's systemd.
+ */
 static bool is_ninja(pid_t pid)
 {
 	char path[32];

@@ -31,7 +31,10 @@ static struct {
 	char output[16384];
 } reporter = {.trace = -1, .socket = -1};
 
-/* The caller may have closed a standard descriptor, and the reporter needs those for its socket. */
+/*
+ * Moves a descriptor above 2, and returns its new number or -1. The caller may have closed a standard
+ * descriptor, and the reporter needs those for its socket.
+ */
 static int move_above_stderr(int descriptor)
 {
 	int moved = descriptor < 0 ? -1 : duplicate_above_stderr(descriptor);

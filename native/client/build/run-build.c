@@ -28,7 +28,10 @@
 #include "recipe/signature.h"
 #include "supervisor.h"
 
-/* LD_PRELOAD cannot quote its separators, so a path that has one is replaced by a link beside the history. */
+/*
+ * Writes a path of the build hook that LD_PRELOAD can hold, or returns false. LD_PRELOAD cannot quote its
+ * separators, so a path that has one is replaced by a link beside the history.
+ */
 static bool find_hook(const struct history *history, char path[PATH_MAX])
 {
 	char target[PATH_MAX];
@@ -69,7 +72,10 @@ static bool open_history_beside_socket(struct history *history, uint64_t key)
 	       history_open_at(history, strcat(path, ".history"), key, true);
 }
 
-/* Returns NULL on success, and otherwise why the build cannot be distributed. */
+/*
+ * Fills in the build context, and opens the history. Returns NULL on success, and otherwise why the build
+ * cannot be distributed.
+ */
 static const char *create_context(struct build_context *build, struct history *session)
 {
 	static char client_path[PATH_MAX], hook_path[PATH_MAX];
@@ -84,7 +90,10 @@ static const char *create_context(struct build_context *build, struct history *s
 	return NULL;
 }
 
-/* The hint appears once in each terminal session, which has an entry in the history for that purpose. */
+/*
+ * Suggests -j if the build has no job count. The hint appears once in each terminal session, which has an
+ * entry in the history for that purpose.
+ */
 static void hint_at_job_count(const struct build_options *options, struct history *session)
 {
 	if (options->has_job_count || !isatty(STDERR_FILENO) || session->entry.state != HISTORY_EMPTY)

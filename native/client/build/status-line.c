@@ -13,9 +13,15 @@
 #define SAVE_CURSOR "\0337"
 #define RESTORE_CURSOR "\0338"
 #define RESET_REGION SAVE_CURSOR "\033[r" RESTORE_CURSOR
-/* Ensures that there is a row below the cursor, and erases all such rows. A resize may have moved the line there. */
+/*
+ * The sequence that ensures that there is a row below the cursor, and erases all such rows. A resize may have
+ * moved the line there.
+ */
 #define CLEAR_BELOW "\033D" SAVE_CURSOR "\r\033[m\033[J" RESTORE_CURSOR "\033[A"
-/* Takes the last row of the region, the row of the line, and its text, which is drawn without wrapping. */
+/*
+ * The format that draws the line. It takes the last row of the region, the row of the line, and its text,
+ * which is drawn without wrapping.
+ */
 #define DRAW_FORMAT \
 	SAVE_CURSOR "\033[1;%dr\033[%d;1H\033[m\033[2K\033[?7l\033[7m%s\033[m\033[?7h" RESTORE_CURSOR
 
@@ -24,7 +30,10 @@ enum { ROWS_MIN = 4, TEXT_BYTES = 1024 };
 static char current_text[TEXT_BYTES];
 /* The terminal's size when the line was drawn, or zeros if it is hidden. */
 static struct winsize drawn_size;
-/* Stays true while a full-screen program runs, because that restores the old screen when it exits. */
+/*
+ * True if the line has been drawn and not erased yet. It stays true while a full-screen program runs, because
+ * that restores the old screen when it exits.
+ */
 static bool needs_erasing;
 
 struct winsize terminal_size(void)
@@ -34,7 +43,10 @@ struct winsize terminal_size(void)
 	return size;
 }
 
-/* A pager, an editor or `make menuconfig` turns line editing off, and needs the whole screen. */
+/*
+ * Returns whether a program such as a pager, an editor or `make menuconfig` is using the terminal. Such a
+ * program turns line editing off, and needs the whole screen.
+ */
 static bool has_interactive_program(void)
 {
 	struct termios modes;

@@ -15,7 +15,7 @@ void set_status_line(const char *text);
 void refresh_status_line(void);
 /* Erases the line, and gives its row back. */
 void hide_status_line(void);
-/* Like hide_status_line, for a line that another process may have drawn. */
+/* Erases a line that another process may have drawn, and gives its row back. */
 void restore_terminal(void);
 
 #endif

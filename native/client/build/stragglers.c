@@ -11,9 +11,12 @@
 
 enum {
 	STRAGGLER_FACTOR = 3,
-	/* About three times the size of a typical source file. */
+	/* The size from which a source file suggests a straggler: about three times that of a typical one. */
 	LARGE_SOURCE_BYTES = 32 * 1024,
-	/* Compilers are far slower, so measured stragglers come before guessed ones. */
+	/*
+	 * The compilation speed that a guess assumes. Compilers are far slower, so measured stragglers come
+	 * before guessed ones.
+	 */
 	SOURCE_BYTES_PER_MS = 1024,
 };
 

@@ -39,7 +39,7 @@ static void handle_signals(pid_t tool)
 	}
 }
 
-/* Returns the tool's wait status. */
+/* Waits for the build tool while handling signals and refreshing the status line. Returns its wait status. */
 static int wait_for_tool(pid_t tool, struct rusage *usage)
 {
 	int64_t refresh_ms = now_ms() + REFRESH_INTERVAL_MS;

@@ -10,7 +10,10 @@
 
 #include "diagnostic.h"
 
-/* Returns false if the hard limit of this process is below one of the soft limits. */
+/*
+ * Applies the submitter's resource limits. Returns false if the hard limit of this process is below one of
+ * the soft limits.
+ */
 static bool apply_limits(char *next)
 {
 	bool is_complete = true;

@@ -19,17 +19,23 @@
 enum {
 	/* The largest capacity that a pipe can be given, so that one read drains it. */
 	CHUNK_BYTES = 1 << 20,
-	/* A service may exit in order to be replaced by a submitter, who must get to start the new one. */
+	/*
+	 * The pause before reconnecting to the service. A service may exit in order to be replaced by a
+	 * submitter, who must get to start the new one.
+	 */
 	RECONNECT_DELAY_MS = 1000,
 };
 
-/* Written by the client. */
+/* The command's progress, which the client writes to shared memory. */
 static struct progress *shared;
 static struct job_response launch;
 static struct job_log job_log;
 static struct link service = {.input = -1};
 static int64_t reconnect_at_ms;
-/* The service opens the other ends of the last two pipes through /proc. */
+/*
+ * The pipes for the client's output, and for its channel's requests and responses. The service opens the
+ * other ends of the last two through /proc.
+ */
 static int output[2], requests[2], responses[2];
 static pid_t supervisor, client;
 static int client_status;
@@ -75,7 +81,7 @@ static void reconnect(void)
 	send_report();
 }
 
-/* Returns the result of read(2). */
+/* Copies one chunk of the client's output to the log. Returns the result of read(2). */
 static ssize_t copy_output(void)
 {
 	static char chunk[CHUNK_BYTES];

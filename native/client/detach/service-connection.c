@@ -47,7 +47,10 @@ bool is_job_directory_in_place(void)
 	       opened.st_dev == named.st_dev && opened.st_ino == named.st_ino;
 }
 
-/* The lock on the directory admits only one service, and also keeps systemd-tmpfiles out. */
+/*
+ * Locks the job directory and executes the job service. The lock on the directory admits only one service,
+ * and also keeps systemd-tmpfiles out.
+ */
 _Noreturn static void exec_service(int errors)
 {
 	int retained[] = {STDERR_FILENO};

@@ -10,7 +10,7 @@
 #include "process-status.h"
 #include "remote/frame-handlers.h"
 
-/* A reader of the command's stderr sees its end at most this much later. */
+/* How often to check whether the command has exited. A reader of its stderr sees the end at most this much later. */
 enum { POLL_INTERVAL_MS = 20 };
 
 static bool is_running(pid_t pid)

@@ -5,8 +5,8 @@
 #include "remote/relay.h"
 
 /*
- * If a notice is scheduled, starts a process that prints it when it is due, unless this process has exited by then.
- * That process is no child of this one, because the command would not expect one.
+ * Starts a process that prints the scheduled notice, if any, when it is due, unless this process has exited
+ * by then. That process is no child of this one, because the command would not expect one.
  */
 void delegate_notice(struct relay *relay);
 

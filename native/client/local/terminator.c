@@ -1,6 +1,7 @@
 /*
- * Without a subreaper, a process leaves the tree when its parent exits. So each process is remembered once it has
- * been seen, along with its start time, because the kernel may reuse its ID.
+ * Terminates a process tree that has no supervisor. Without a subreaper, a process leaves the tree when its
+ * parent exits. So each process is remembered once it has been seen, along with its start time, because the
+ * kernel may reuse its ID.
  */
 #include "terminator.h"
 

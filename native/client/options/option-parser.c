@@ -8,7 +8,10 @@
 #include "option-values.h"
 
 enum {
-	/* getopt_long(3) returns the letter of a short option, or this value plus the ID of a long one. */
+	/*
+	 * The first code of the long options. getopt_long(3) returns the letter of a short option, or this
+	 * value plus the ID of a long one.
+	 */
 	LONG_OPTION_CODE_BASE = 256,
 	/* The size of getopt's option string: "+:", each letter with a colon, and the NUL. */
 	SHORT_OPTIONS_BYTES = 2 + 2 * OPTION_COUNT + 1,

@@ -26,13 +26,13 @@ uint64_t parse_size(const char *name, const char *text);
 uint64_t parse_millicpus(const char *name, const char *text);
 /* Parses a duration such as 1.5 (seconds), 2m or 1h30m, and returns milliseconds. */
 uint64_t parse_duration(const char *name, const char *text);
-/* Like parse_duration, but requires at least one second, the interval between heartbeats. */
+/* Parses a lease as parse_duration does, but requires at least one second, the interval between heartbeats. */
 uint64_t parse_lease(const char *name, const char *text);
 /* Returns the index of `text` in the NULL-terminated `choices`. */
 unsigned parse_choice(const char *name, const char *text, const char *const choices[]);
 /* Validates a comma-separated list of node names, and returns it. */
 const char *check_nodes(const char *name, const char *text);
-/* Like getenv(3), but also returns NULL for an empty value. */
+/* Returns the value of an environment variable, or NULL if it is unset or empty. */
 const char *getenv_nonempty(const char *name);
 /* Returns whether a boolean environment variable is on. Exits with a usage error if its value is invalid. */
 bool getenv_boolean(const char *name);

@@ -16,11 +16,14 @@
 #include "program.h"
 
 enum {
-	/* An NFS client caches attributes for at most 60 s (acregmax, acdirmax). */
+	/*
+	 * The default timeout of the coherence barrier. An NFS client caches attributes for at most 60 s
+	 * (acregmax, acdirmax).
+	 */
 	DEFAULT_COHERENCE_TIMEOUT_MS = 60000,
 	/*
-	 * `--wait=0` accepts only resources that are free now, but must still allow time for the nodes to
-	 * respond.
+	 * The shortest wait for resources. `--wait=0` accepts only resources that are free now, but must
+	 * still allow time for the nodes to respond.
 	 */
 	WAIT_MS_MIN = 500,
 	COUNT_MAX = 999999,

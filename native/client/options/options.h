@@ -26,7 +26,7 @@ enum terminal_mode {
  * of the command's files. The order is that of the choices of --coherence.
  */
 enum coherence_mode {
-	/* Only if the command's directory is on a network filesystem. */
+	/* The barrier is used only if the command's directory is on a network filesystem. */
 	COHERENCE_AUTO,
 	COHERENCE_ON,
 	COHERENCE_OFF,
@@ -34,7 +34,7 @@ enum coherence_mode {
 
 /* The options of one invocation, with environment variables and defaults applied. */
 struct options {
-	/* At least one argument, then NULL. */
+	/* The command to run: at least one argument, then NULL. */
 	char **command;
 	uint64_t verbosity;
 	bool is_quiet;
@@ -57,7 +57,7 @@ struct options {
 	bool is_recipe;
 	/* True if the recipe command runs locally so that its cost can be measured. */
 	bool should_measure_locally;
-	/* --mem-limit in bytes, or 0 for no limit. */
+	/* The command's memory limit in bytes (--mem-limit), or 0 for no limit. */
 	uint64_t memory_limit;
 	/* True if the job is queued until a node has the requested resources free. */
 	bool should_queue;

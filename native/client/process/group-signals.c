@@ -1,6 +1,7 @@
 /*
- * The kernel does not say whom a signal was addressed to. So a witness, an idle child in the same group, reports
- * whether it has the signal pending too. Linux signals the newest member of a group first.
+ * Detects whether a signal was sent to the whole process group. The kernel does not say whom a signal was
+ * addressed to. So a witness, an idle child in the same group, reports whether it has the signal pending too.
+ * Linux signals the newest member of a group first.
  */
 #include "group-signals.h"
 
@@ -30,7 +31,7 @@ static void serve_requests(int socket)
 	}
 }
 
-/* `pkill dsh` and `pkill -f train.py` must not look like signals for the group. */
+/* Renames the witness, because `pkill dsh` and `pkill -f train.py` must not look like signals for the group. */
 static void rename_process(void)
 {
 	char chunk[4096];

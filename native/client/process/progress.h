@@ -14,13 +14,16 @@ struct progress {
 	/* The process that a runner has started, or 0. */
 	uint32_t pid;
 	bool is_disconnected;
-	/* If set, even status 0 may only mean that the command has saved its state. */
+	/*
+	 * True once dsh has received SIGTERM for the command. Even status 0 may then only mean that the
+	 * command has saved its state.
+	 */
 	bool has_received_sigterm;
 	uint64_t peak_memory_bytes;
 	struct outcome outcome;
-	/* If not 0, the parent process, which shares this memory and gets SIGUSR1 after each change. */
+	/* The parent process that shares this memory and gets SIGUSR1 after each change, or 0. */
 	pid_t supervisor;
-	/* If not 0, the descriptor from which the API reads the outcome (src/core/wire/job-frames.ts). */
+	/* The descriptor from which the API reads the outcome (src/core/wire/job-frames.ts), or 0. */
 	int outcome_channel;
 	/* The build of a recipe command, or NULL. */
 	const struct build_context *build;

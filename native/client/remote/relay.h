@@ -63,7 +63,7 @@ struct relay {
 	/* The pid of the remote process, or 0 until it has started. */
 	uint32_t remote_pid;
 	/*
-	 * Until this time, signals wait for STARTED. A command can write a file or its output before that
+	 * The time until which signals wait for STARTED. A command can write a file or its output before that
 	 * frame arrives, and a signal in response to that must reach it, instead of killing dsh.
 	 */
 	int64_t start_deadline_ms;

@@ -5,9 +5,12 @@
 #include "process/group-signals.h"
 
 enum {
-	/* Longer than an agent on a busy node takes to respond, but shorter than a user would wait. */
+	/*
+	 * How long to wait for PONG: longer than an agent on a busy node takes to respond, but shorter than a
+	 * user would wait.
+	 */
 	PONG_TIMEOUT_MS = 10000,
-	/* The agent reports an outage within this time. */
+	/* The time within which the agent reports an outage. */
 	OUTAGE_DETECTION_MS = 6000,
 };
 

@@ -34,7 +34,7 @@ static bool has_dot_components(const char *path)
 	return false;
 }
 
-/* getcwd(3) is not used, because it fails if a parent directory is unreadable. */
+/* Reads the current directory from /proc, because getcwd(3) fails if a parent directory is unreadable. */
 const char *physical_directory(void)
 {
 	static char path[PATH_MAX];

@@ -17,7 +17,10 @@
 #include "recipe/programs.h"
 
 enum {
-	/* In `nice -n 5 sh script`, the script is the fourth word that may be a program. */
+	/*
+	 * How many words are tried as programs. In `nice -n 5 sh script`, the script is the fourth word that
+	 * may be a program.
+	 */
 	CANDIDATES_MAX = 4,
 	FIRST_READ_BYTES = 256,
 };

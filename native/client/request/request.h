@@ -20,7 +20,7 @@ struct request {
 	const struct options *options;
 	const struct stdio_setup *stdio;
 	struct terminal *terminal;
-	/* Receives the error if the request cannot be built. */
+	/* Where to store the error if the request cannot be built. */
 	struct outcome *outcome;
 	/* The kind of filesystem that holds the current directory. */
 	enum mount_kind cwd_mount_kind;

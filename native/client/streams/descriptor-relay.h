@@ -15,10 +15,10 @@ struct relayed_descriptor {
 	int arrivals;
 	/* How much of the input the command has read, until `read_ahead` takes over. */
 	uint64_t consumed_bytes;
-	/* Sends standard input without waiting for the command, once that has read enough of it. */
+	/* The source that sends standard input without waiting for the command, once that has read enough of it. */
 	struct source read_ahead;
 	bool is_reading_ahead;
-	/* Opened when the first output arrives. */
+	/* The sink for the command's output, which is opened when the first output arrives. */
 	struct sink output;
 	/* True while there may be more input to peek at. */
 	bool is_peeking;

@@ -24,7 +24,10 @@ static bool is_pipe_with_inode(int descriptor, ino_t inode)
 	return fstat(descriptor, &status) == 0 && S_ISFIFO(status.st_mode) && status.st_ino == inode;
 }
 
-/* make closes the pipe for most recipes, but still names its numbers, which a recipe may then reuse. */
+/*
+ * Returns whether a file is the jobserver pipe that an environment variable names. make closes the pipe for
+ * most recipes, but still names its numbers, which a recipe may then reuse.
+ */
 static bool is_jobserver(const char *variable, const struct stat *status)
 {
 	int reader, writer;

@@ -10,7 +10,7 @@
 
 /* One descriptor that is passed to the command. */
 struct inherited_descriptor {
-	/* `descriptor`, `flags` and `status` are set for every kind. */
+	/* The descriptor's file. Its `descriptor`, `flags` and `status` are set for every kind. */
 	struct input_file file;
 	enum inherited_kind kind;
 	/* The `inherited_direction` bits of its stream. */
@@ -22,7 +22,10 @@ struct inherited_descriptor {
 /* The descriptors in ascending order. Entry N has the stream FIRST_INHERITED_STREAM + N. */
 struct descriptor_table {
 	struct inherited_descriptor *entries;
-	/* Only the first `count` entries are passed to a remote command. */
+	/*
+	 * The number of entries that are passed to a remote command, which come first, and the number of all
+	 * entries.
+	 */
 	size_t count, total_count;
 };
 

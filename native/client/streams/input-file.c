@@ -12,7 +12,7 @@
 #include "fields.generated.h"
 #include "memory.h"
 
-/* A copy costs no more than dsh reads ahead from a pipe. */
+/* The largest file that is copied into the request. A copy costs no more than dsh reads ahead from a pipe. */
 enum { COPY_BYTES_MAX = STREAM_WINDOW_BYTES };
 
 void input_file_inspect(struct input_file *file, int descriptor, const struct stat *status)

@@ -104,8 +104,9 @@ void stdio_inspect(struct stdio_setup *stdio, const struct options *options)
 }
 
 /*
- * Returns -1 unless the file is an anonymous pipe or a device. A named pipe is unsafe to reopen, because opening
- * it would wait for the other end, or would hide that the other end has closed.
+ * Opens a descriptor's file again with O_NONBLOCK. Returns -1 unless the file is an anonymous pipe or a
+ * device. A named pipe is unsafe to reopen, because opening it would wait for the other end, or would hide
+ * that the other end has closed.
  */
 static int reopen_nonblocking(int descriptor)
 {

@@ -17,8 +17,8 @@ struct streams {
 	struct terminal *terminal;
 	bool is_open;
 	/*
-	 * Reads stdin and sends it to the command. This source stays closed if `keyboard` forwards the input to a
-	 * remote terminal, or `inherited` relays a pipe or socket.
+	 * The source that reads stdin and sends it to the command. It stays closed if `keyboard` forwards the
+	 * input to a remote terminal, or `inherited` relays a pipe or socket.
 	 */
 	struct source input;
 	struct keyboard keyboard;
@@ -29,7 +29,7 @@ struct streams {
 	 * not count as a failure.
 	 */
 	bool has_io_error;
-	/* After streams_limit_stalls, when to give up on the outputs unless they make progress. Otherwise 0. */
+	/* When to give up on the outputs unless they make progress, or 0 before streams_limit_stalls. */
 	int64_t stall_deadline_ms;
 	/*
 	 * The indexes of the input and the outputs in the `struct watch_list` that is passed to poll(2), or -1
@@ -58,7 +58,7 @@ int streams_watch(struct streams *streams, struct watch_list *list, const struct
 /* Reads and writes the descriptors that poll(2) reported as ready. */
 void streams_handle_events(struct streams *streams, const struct watch_list *list, struct link *link);
 
-/* From now on, tells the runner to discard the remaining output if its reader stalls for a second. */
+/* Limits stalls from now on: the runner is told to discard the remaining output if its reader stalls for a second. */
 void streams_limit_stalls(struct streams *streams);
 /* Stops reading input. Call it when the command has exited. */
 void streams_close_input(struct streams *streams);

@@ -19,7 +19,7 @@
 
 /* The state of the local terminal that matters to a remote command. */
 struct terminal {
-	/* -1 if there is no terminal. */
+	/* The local terminal's descriptor, or -1 if there is no terminal. */
 	int descriptor;
 	/*
 	 * True if the command's terminal input is typed at the local terminal, which then handles line editing

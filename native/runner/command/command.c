@@ -9,7 +9,10 @@
 #include "environment.h"
 #include "node-login.h"
 
-/* If the fields contradict each other, the order of precedence is: closed, /dev/null, a terminal, the others. */
+/*
+ * Resolves contradictions between the fields about the standard streams. The order of precedence is: closed,
+ * /dev/null, a terminal, the others.
+ */
 static void reconcile_standard_streams(struct command *command)
 {
 	/* An inherited stdin needs no standard stream. */

@@ -9,7 +9,10 @@
 #include "environment.h"
 #include "memory.h"
 
-/* The caller's values would name an account or directories that this node lacks. dsh(1) has the same list. */
+/*
+ * The variables that come from the node's login, because the caller's values would name an account or
+ * directories that this node lacks. dsh(1) has the same list.
+ */
 static char *const account_variables[] = {
 	"HOME",   "USER",           "LOGNAME",         "SHELL",         "PATH",           "LD_LIBRARY_PATH",
 	"TMPDIR", "XDG_CACHE_HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_STATE_HOME", NULL,
@@ -30,7 +33,7 @@ static size_t measure_home_prefix(const struct command *command)
 	return is_inside ? length : 0;
 }
 
-/* Returns the new PWD entry. */
+/* Moves a working directory below the caller's home to the node's home. Returns the new PWD entry. */
 static char *translate_directory(struct command *command)
 {
 	const char *node_home = getenv("HOME");

@@ -41,14 +41,15 @@ enum supervisor_message_type {
 	MESSAGE_FRAME,
 	/* The command reads the caller's regular file through its pipe (input-file.h). Follows STARTED. */
 	MESSAGE_INPUT_PIPED,
-	/* `usage` is that of a detached job so far. */
+	/* A report of a detached job's `usage` so far. */
 	MESSAGE_USAGE,
 	/* The command has left processes running (leftovers.h), so the supervisor needs MESSAGE_OUTPUT_CLOSED. */
 	MESSAGE_WAITING,
 
 	/*
-	 * Send the signal `value` to the process group `target`, to the command's own group if that is 0, or to the
-	 * COMMAND_ONLY. With CANCEL_SIGNAL, ALL_GROUPS means that a shutdown may have signaled the processes already.
+	 * A request to send the signal `value` to the process group `target`, to the command's own group if
+	 * that is 0, or to the COMMAND_ONLY. With CANCEL_SIGNAL, ALL_GROUPS means that a shutdown may have
+	 * signaled the processes already.
 	 */
 	MESSAGE_SIGNAL,
 	/*
@@ -70,8 +71,8 @@ struct supervisor_message {
 	int32_t value;
 	int32_t target;
 	/*
-	 * With MESSAGE_EXITED: the command has left no process or state behind, so the supervisor can run
-	 * another command.
+	 * True with MESSAGE_EXITED if the command has left no process or state behind, so the supervisor can
+	 * run another command.
 	 */
 	uint32_t is_reusable;
 	/* The usage of the command and of its orphans that have exited. */

@@ -15,7 +15,10 @@
 #include "memory.h"
 #include "started-frame.h"
 
-/* No event reports that a pipe was read, so it is measured after an eighth of its idle time, up to this limit. */
+/*
+ * The interval between checks of a socket, and the longest one for a pipe. No event reports that a pipe was
+ * read, so it is measured after an eighth of its idle time.
+ */
 enum { CHECK_INTERVAL_MS = 200 };
 
 static bool open_stream(struct inherited_stream *self, const struct inherited *inherited, int *command_end)

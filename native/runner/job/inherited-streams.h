@@ -14,7 +14,10 @@ struct job;
 struct inherited_stream {
 	struct sink input;
 	struct source output;
-	/* Shows how much input is unread: the command's end of a socket, an end of a pipe, or -1. */
+	/*
+	 * The descriptor that shows how much input is unread: the command's end of a socket, an end of a
+	 * pipe, or -1.
+	 */
 	int probe;
 	/* True once EOF has been passed on. A pipe's probe is then the read end instead of the write end. */
 	bool has_passed_eof;

@@ -62,9 +62,9 @@ struct job {
 	bool is_abandoned;
 	/* The job's lease (lease.h), or 0 if it has none or it has expired. */
 	uint64_t lease_ms;
-	/* If not NULL, why the job will be reported as lost, whatever its exit status. */
+	/* Why the job will be reported as lost, whatever its exit status, or NULL. */
 	const char *loss_cause;
-	/* If the command dies of SIGTERM before this time, it got that signal together with the runner. */
+	/* The time until which a command that dies of SIGTERM got that signal together with the runner. */
 	int64_t session_stop_deadline_ms;
 	/*
 	 * True once the job's final frame has been sent. That frame reports the outcome or a failure to start,
@@ -74,8 +74,8 @@ struct job {
 	struct job_outcome outcome;
 	struct sink input;
 	/*
-	 * If the caller's stdin is a regular file: its initial offset, and the read end of the input pipe, which
-	 * shows how much the command has left unread. Otherwise `input_reader` is -1.
+	 * The initial offset of a regular file on the caller's stdin, and the read end of the input pipe,
+	 * which shows how much the command has left unread. Without such a file, `input_reader` is -1.
 	 */
 	off_t input_offset;
 	int input_reader;

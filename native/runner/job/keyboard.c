@@ -12,7 +12,10 @@
 
 enum {
 	POLL_INTERVAL_MIN_MS = 1,
-	/* Polling backs off to this interval, because each poll reads several files in /proc per process. */
+	/*
+	 * The longest interval between polls. Polling backs off, because each poll reads several files in
+	 * /proc per process.
+	 */
 	POLL_INTERVAL_MAX_MS = 256,
 	/*
 	 * The value of `reader_wait_ms` after the runner has responded to a KEYS request without seeing any

@@ -23,14 +23,14 @@
 #include "link.h"
 #include "stream.h"
 
-/* Defined in job.h, which includes this header. */
+/* A job, as defined in job.h, which includes this header. */
 struct job;
 
 /* The keyboard state of one job. */
 struct keyboard {
 	/*
-	 * Buffers the client's keystrokes and writes them to the command's terminal. Closed if there is no
-	 * terminal.
+	 * The sink that buffers the client's keystrokes and writes them to the command's terminal. It is
+	 * closed if there is no terminal.
 	 */
 	struct sink keystroke_sink;
 	/* The index of the sink's descriptor in the current watch list, or -1. */
@@ -41,7 +41,7 @@ struct keyboard {
 	int64_t next_poll_ms;
 	int poll_interval_ms;
 	/*
-	 * Once `poll_interval_ms` reaches this value, the runner responds to the KEYS request even if it has
+	 * The value of `poll_interval_ms` at which the runner responds to the KEYS request even if it has
 	 * seen no process read the terminal. This applies only in noncanonical mode.
 	 */
 	int reader_wait_ms;

@@ -31,7 +31,7 @@ int lease_grace_ms(uint64_t lease_ms)
 	return (int)MIN(MAX(lease_ms / LEASE_GRACE_DIVISOR, LEASE_GRACE_MS_MIN), LEASE_GRACE_MS_MAX);
 }
 
-/* A slot is the name of an abstract socket, which needs no directory and disappears with its process. */
+/* Claims a slot by binding an abstract socket, whose name needs no directory and disappears with its process. */
 int claim_idle_slot(void)
 {
 	int slot = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);

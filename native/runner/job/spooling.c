@@ -8,11 +8,11 @@
 #include "job.h"
 
 enum {
-	/* An outage begins after this much silence. To be wrong about that costs only disk space. */
+	/* The silence after which an outage begins. To be wrong about that costs only disk space. */
 	OUTAGE_SILENCE_MS = 3 * HEARTBEAT_MS,
-	/* No event reports an outage, a blocked writer or free disk space. */
+	/* How often to check for an outage, a blocked writer and free disk space, which no event reports. */
 	CHECK_INTERVAL_MS = 500,
-	/* FIONREAD shows no more than this of what a terminal has buffered. */
+	/* The most that FIONREAD shows of what a terminal has buffered. */
 	TERMINAL_READ_BUFFER_BYTES = 4096,
 };
 

@@ -12,7 +12,7 @@ struct job;
 
 /* A job's spooling state. */
 struct spooling {
-	/* See `spools_output` in struct command. */
+	/* Whether the job's output may be spooled. See `spools_output` in struct command. */
 	bool is_enabled;
 	/* The watch list index of the first output, which the others follow, or -1 unless there is an outage. */
 	int first_watch_index;

@@ -6,11 +6,11 @@
 enum { STARTED_DELAY_MS = 10 };
 
 /*
- * If the command has input, the client waits for STARTED before sending that input, so STARTED is sent
- * immediately. For any other command, STARTED is delayed so that it can be sent together with the first output
- * or the exit status. For a short command, that saves a packet, and a wakeup in each process between the runner
- * and the client. The delay is only as long as a trivial command takes, because STARTED tells the client that
- * the command is no longer safe to retry.
+ * Sets the time at which STARTED is sent. If the command has input, the client waits for STARTED before
+ * sending that input, so STARTED is sent immediately. For any other command, STARTED is delayed so that it
+ * can be sent together with the first output or the exit status. For a short command, that saves a packet,
+ * and a wakeup in each process between the runner and the client. The delay is only as long as a trivial
+ * command takes, because STARTED tells the client that the command is no longer safe to retry.
  */
 void schedule_started_frame(struct job *job)
 {

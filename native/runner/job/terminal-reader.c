@@ -25,7 +25,7 @@
 enum {
 	PATH_BYTES = 64,
 	LINE_BYTES = 256,
-	/* At most this many descriptors of a blocked poll(2) call are examined. */
+	/* The most descriptors of a blocked poll(2) call that are examined. */
 	POLLED_MAX = 1024,
 };
 
@@ -82,7 +82,10 @@ static bool is_in_select_set(const struct target_terminal *target, pid_t pid,
 	return false;
 }
 
-/* The descriptors that an epoll instance watches are listed in its fdinfo file. */
+/*
+ * Returns whether the epoll instance of a blocked call watches the terminal for input. Its fdinfo file lists
+ * the descriptors that it watches.
+ */
 static bool is_in_epoll_set(const struct target_terminal *target, pid_t pid,
                             const struct blocked_call *blocked_call)
 {

@@ -31,7 +31,10 @@ static bool print_file_contents(const char *path)
 	return file >= 0 && length == 0;
 }
 
-/* The paths are resolved, because in the mount namespace an absolute link would lead to the caller's files. */
+/*
+ * Prints the names and paths of the GPU driver's files in a directory. The paths are resolved, because in the
+ * mount namespace an absolute link would lead to the caller's files.
+ */
 static void print_driver_files(const char *directory)
 {
 	char path[PATH_MAX], resolved[PATH_MAX];

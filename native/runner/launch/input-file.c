@@ -48,7 +48,10 @@ static int open_by_path(const struct input_file_status *file, const char *path)
 	return -1;
 }
 
-/* The copy is sealed, so that a write fails instead of being lost, even one through /dev/stdin. */
+/*
+ * Returns a descriptor for a copy of the file in memory, or -1. The copy is sealed, so that a write fails
+ * instead of being lost, even one through /dev/stdin.
+ */
 static int open_copy(const struct input_file_status *file, struct field_value content)
 {
 	int copy = memfd_create("stdin", MFD_CLOEXEC | MFD_ALLOW_SEALING);

@@ -56,7 +56,7 @@ static bool join_one_namespace(uint64_t pid, const char *proc_name, int clone_fl
 	return is_joined;
 }
 
-/* The paths below these are the same inside and outside the mount namespace. */
+/* The directories whose paths are the same inside and outside the mount namespace. */
 static const char *const node_local_prefixes[] = {"/run/", "/dev/", "/proc/", "/sys/", NULL};
 
 /*

@@ -119,7 +119,10 @@ static bool enter_directory(const struct command *command, struct failure *failu
 /* A link to the node's own build hook, whose path may have characters that LD_PRELOAD does not allow. */
 static const char hook_link[] = "/.dsh/dsh-hook.so";
 
-/* If the directory cannot be created, compilers use the caller's /tmp. */
+/*
+ * Executes the program with a private temporary directory for its compilers. If that cannot be created, they
+ * use the caller's /tmp.
+ */
 static void exec_with_compiler_directory(const struct command *command, struct failure *failure)
 {
 	char variable[32], path[sizeof NODE_ROOT + PATH_MAX] = NODE_ROOT;

@@ -36,8 +36,9 @@ struct scheduling_attributes {
 };
 
 /*
- * A console that shows a login screen counts as in use by another user. The command's priority is chosen only
- * once, at its start, and someone may log in at that console while the command runs.
+ * Returns NICE_MAX if another user is at the console, and otherwise 0. A console that shows a login screen
+ * counts as in use by another user. The command's priority is chosen only once, at its start, and someone may
+ * log in at that console while the command runs.
  */
 int default_min_nice(void)
 {

@@ -9,8 +9,8 @@
 #include <stdbool.h>
 
 /*
- * Unprivileged users may change the nice level of an autogroup (the kernel's scheduling group for a setsid(2)
- * session) only once in this interval. The rate limit is system-wide, not per user.
+ * The interval in which unprivileged users may change the nice level of an autogroup (the kernel's scheduling
+ * group for a setsid(2) session) only once. The rate limit is system-wide, not per user.
  */
 enum { AUTOGROUP_RETRY_MS = 100 };
 

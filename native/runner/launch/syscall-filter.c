@@ -37,8 +37,9 @@ static void load_argument(struct filter *filter, uint32_t index)
 }
 
 /*
- * io_uring and MSG_FASTOPEN can connect without connect(2), and would reach the node's own services. They fail as on
- * a kernel that lacks them, so programs fall back. So does fanotify, because only inotify watches get local changes.
+ * Emits the instructions that decide on one kind of call. io_uring and MSG_FASTOPEN can connect without
+ * connect(2), and would reach the node's own services. They fail as on a kernel that lacks them, so programs
+ * fall back. So does fanotify, because only inotify watches get local changes.
  */
 static void emit_verdict(struct filter *filter, enum call_kind kind)
 {
@@ -79,7 +80,7 @@ static void emit_calls(struct filter *filter, bool is_64_bit, enum call_kind cal
 	emit(filter, BPF_RET, SECCOMP_RET_ALLOW, 0, 0);
 }
 
-/* Returns the filter's listener, or -1. */
+/* Builds and installs the filter. Returns its listener, or -1. */
 static int install_filter(enum call_kind call_count)
 {
 	struct filter filter = {0};
@@ -100,7 +101,10 @@ static enum call_kind count_calls(const struct command *command)
 	return command->reports_connections ? CALL_SOCKETCALL + 1 : CALL_CONNECT;
 }
 
-/* Returns the file for the command ID that the broker has received, or -1. */
+/*
+ * Installs the filter, and hands it to the broker. Returns the file for the command ID that the broker has
+ * received, or -1.
+ */
 static int register_filter(const struct command *command)
 {
 	int broker = connect_to_broker(command->namespace_pid);

@@ -25,7 +25,7 @@ enum {
 	             IN_ATTRIB | IN_ONLYDIR,
 };
 
-/* An NFS client gives this prefix to a file that is removed while open (a "silly rename"). */
+/* The prefix that an NFS client gives to a file that is removed while open (a "silly rename"). */
 static const char silly_rename_prefix[] = ".nfs";
 
 bool change_tracker_open(struct change_tracker *tracker)

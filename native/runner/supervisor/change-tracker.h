@@ -60,9 +60,9 @@ void change_tracker_watch(struct change_tracker *tracker, const char *directory)
 /* Reads events until `stop_eventfd` becomes readable, and then drains the queue. */
 void change_tracker_run(struct change_tracker *tracker);
 /*
- * For each changed path, appends a file report to `reports`. A file report (file-report.h) is a snapshot of the
- * path's current attributes on the NFS server. Returns the newest ctime that the NFS server set for a change,
- * in nanoseconds since 1970, or 0 if unknown.
+ * Appends a file report to `reports` for each changed path. A file report (file-report.h) is a snapshot of
+ * the path's current attributes on the NFS server. Returns the newest ctime that the NFS server set for a
+ * change, in nanoseconds since 1970, or 0 if unknown.
  */
 uint64_t change_tracker_report(const struct change_tracker *tracker, struct barrier *barrier,
                                struct buffer *reports);

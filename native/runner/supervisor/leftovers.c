@@ -14,9 +14,12 @@
 #include "supervisor-reports.h"
 
 enum {
-	/* When a wait is explained. No leftover is terminated sooner, because it may yet call setsid(2). */
+	/*
+	 * The time after which a wait is explained. No leftover is terminated sooner, because it may yet call
+	 * setsid(2).
+	 */
 	NOTICE_DELAY_MS = 1000,
-	/* That allowance if `leftover_wait_ms` is shorter. */
+	/* The time that leftovers get to call setsid(2) if `leftover_wait_ms` is shorter. */
 	WAIT_MS_MIN = 100,
 	/* The longest interval between two scans of the processes. No event reports a closed descriptor. */
 	CHECK_INTERVAL_MS_MAX = 1000,

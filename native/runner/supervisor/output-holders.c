@@ -14,8 +14,8 @@
 static const char null_path[] = "/dev/null";
 
 /*
- * Tells an inherited /dev/null from the one in `job >/dev/null &`. The flag has no effect on this device, so no
- * program sets it. kcmp(2) would need no flag, but containers forbid it.
+ * The flag that tells an inherited /dev/null from the one in `job >/dev/null &`. The flag has no effect on
+ * this device, so no program sets it. kcmp(2) would need no flag, but containers forbid it.
  */
 enum { NULL_OUTPUT_FLAG = O_DSYNC };
 

@@ -17,7 +17,7 @@
 #include "job-locks.h"
 #include "resource-locks.h"
 
-/* A longer time limit than this (35 years) is treated as none. */
+/* The longest time limit (35 years). A longer one is treated as none. */
 #define TIMEOUT_MS_MAX (UINT64_C(1) << 40)
 
 static void send_message(const struct supervisor *self, enum supervisor_message_type type, int value,

@@ -37,7 +37,7 @@ void poll_pending_exit(struct supervisor *self);
 void send_exit(struct supervisor *self, enum supervisor_message_type type);
 /* Sends a line for the user's stderr. */
 void send_notice(const struct supervisor *self, const char *text);
-/* Like send_notice, but --quiet does not hide the line. */
+/* Sends a line for the user's stderr, which --quiet does not hide. */
 void send_error(const struct supervisor *self, const char *text);
 
 #endif

@@ -49,7 +49,7 @@
 
 /* How often to retry a delayed exit message. */
 enum { EXIT_RETRY_MS = 10 };
-/* The pause between two checks of a sync point doubles within these bounds. */
+/* The bounds of the pause between two checks of a sync point, which doubles each time. */
 enum { SYNC_PAUSE_US_MIN = 50, SYNC_PAUSE_US_MAX = 20 * 1000 };
 
 /* Indexes into the poll(2) array. */
@@ -161,8 +161,8 @@ static bool become_subreaper(void)
 }
 
 /*
- * Like close_descriptors_except, but spares the caller's descriptors, which are not close-on-exec. A local runner
- * has only one job, so its own descriptors have low numbers.
+ * Closes the descriptors that are not in `retained`, but spares the caller's, which are not close-on-exec. A
+ * local runner has only one job, so its own descriptors have low numbers.
  */
 static void close_runner_descriptors(const int *retained, size_t count)
 {

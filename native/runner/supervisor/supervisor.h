@@ -47,8 +47,8 @@ struct supervisor {
 	 */
 	int terminal;
 	/*
-	 * If the caller's stdin is a regular file: how the command gets it, and unless that is a pipe, a
-	 * descriptor that shares the command's file offset. Otherwise 0 and -1.
+	 * How the command gets a regular file on the caller's stdin, and unless that is a pipe, a descriptor
+	 * that shares the command's file offset. Without such a file, 0 and -1.
 	 */
 	enum input_method input_method;
 	int input_file;
@@ -79,7 +79,7 @@ struct supervisor {
 	 * files has been collected, or 0 if no such message is pending.
 	 */
 	enum supervisor_message_type pending_exit_type;
-	/* The same for a message that waits for the changes of killed processes (command-registry.h). */
+	/* The type of an exit message that waits for the changes of killed processes (command-registry.h), or 0. */
 	enum supervisor_message_type delayed_exit_type;
 	/* When the time limit expires. */
 	int64_t deadline_ms;

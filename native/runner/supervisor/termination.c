@@ -68,8 +68,8 @@ static void finish_job(struct supervisor *self)
 }
 
 /*
- * A stopped client writes no output, so a process that kept running could wait for that with a directory locked
- * (fs/node/session/held-requests.h). So the other process groups stop and continue with the command.
+ * Stops or continues the other process groups along with the command. A stopped client writes no output, so a
+ * process that kept running could wait for that with a directory locked (fs/node/session/held-requests.h).
  */
 static void set_tree_stopped(struct supervisor *self, bool is_stopped)
 {
