@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { PROJECT, STORE } from '../../fixtures/handover-scripts.ts';
 import { useLaptop } from '../../fixtures/laptop.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 describe('dshctl fetch', {
   tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
@@ -12,11 +13,19 @@ describe('dshctl fetch', {
 
   test('works while the job runs, and can be repeated', async () => {
     const script = `start 'echo a >out; echo; until [ -e ~/go ]; do sleep 0.1; done; echo b >>out'; await_line ^
-      dshctl fetch $job; cat $R/out; dshctl clean --force $job || ssh h2 touch go; dshctl wait $job
-      dshctl fetch $job; rm -r dsh-results; mkdir sub; cd sub; dshctl fetch $job; cd ..; cat $R/out; git status -s`;
-    expect(await check(PROJECT + script)).toMatch(
-      /^(dsh-results\/h2-\d+) \(1 file, 2B\)\na\n\1 \(1 file, 4B\)\n\/home\/anna\/project\.\w+\/\1 \(1 file, 4B\)\na\nb$/,
-    );
+      label running dshctl fetch $job; label partial cat $R/out; dshctl clean --force $job || ssh h2 touch go; dshctl wait $job
+      label finished dshctl fetch $job; rm -r dsh-results; mkdir sub; cd sub; label inSubdirectory dshctl fetch $job; cd ..
+      label complete cat $R/out; label gitStatus git status -s; label project pwd; label directory echo $R`;
+    const { project, directory, ...values } = parseLabels(await check(PROJECT + script));
+    expect(`${project}/${directory}`).toMatch(/^\/home\/anna\/project\.\w+\/dsh-results\/h2-\d+$/);
+    expect(values).toEqual({
+      running: `${directory} (1 file, 2B)`,
+      partial: 'a',
+      finished: `${directory} (1 file, 4B)`,
+      inSubdirectory: `${project}/${directory} (1 file, 4B)`,
+      complete: 'a\nb',
+      gitStatus: '',
+    });
   });
 
   test('never changes the project, whatever each side does to a file', async () => {
@@ -56,9 +65,16 @@ describe('dshctl fetch', {
   test('does not overwrite a result that the user has changed', async () => {
     const { stdout, stderr } =
       await run(`${PROJECT} finish 'echo 1 | tee a b'; dshctl fetch $job >&2
-      echo mine >$R/a; dshctl clean $job; echo $?; on_node 'echo 2 | tee a >b'
-      dshctl fetch $job; echo $? $(cat $R/*); mv $R/a mine; dshctl fetch $job >&2; echo $? $(cat $R/*)`);
-    expect(stdout, stderr).toBe('1\n1 mine 1\n0 2 2\n');
+      echo mine >$R/a; dshctl clean $job; label cleanStatus echo $?; on_node 'echo 2 | tee a >b'
+      dshctl fetch $job; label conflictStatus echo $?; label kept cat $R/*
+      mv $R/a mine; dshctl fetch $job >&2; label nextStatus echo $?; label fetched cat $R/*`);
+    expect(parseLabels(stdout), stderr).toEqual({
+      cleanStatus: '1',
+      conflictStatus: '1',
+      kept: 'mine\n1',
+      nextStatus: '0',
+      fetched: '2\n2',
+    });
     expect(stderr).toMatch(
       /\/a has changed since it was fetched.*\n.*conflict in a: .*\n.*move your files out of dsh-results/,
     );
@@ -72,16 +88,18 @@ os._exit(0) if sys.argv[2:] else db.close()`;
     const { stdout, stderr } =
       await run(`set -e; ${PROJECT} echo "${study}" >study.py; python3 study.py 10 killed
       finish 'python3 study.py 90'; dshctl fetch $job >&2
-      for each in . $R; do sqlite3 $each/study.db 'select count(*) from t'; done`);
-    expect(stdout, stderr).toBe('10\n100\n');
+      count() { sqlite3 $1/study.db 'select count(*) from t'; }; label projectRows count .; label resultRows count $R`);
+    expect(parseLabels(stdout), stderr).toEqual({ projectRows: '10', resultRows: '100' });
     expect(stderr).toMatch(/has removed .*study.db-wal.*, but your project is unchanged/);
   });
 
   test("keeps its ignore file in a directory of the user's", async () => {
     const { stdout, stderr } = await run(`${PROJECT} mkdir runs; finish 'touch model .gitignore'
-      dshctl fetch --into runs $job >&2; echo $? $(ls runs/*); git status -s`);
-    expect({ stdout, skipped: listSkipped(stderr) }).toEqual({
-      stdout: '1 model\n',
+      dshctl fetch --into runs $job >&2; label status echo $?; label files ls runs/*; label gitStatus git status -s`);
+    expect({ ...parseLabels(stdout), skipped: listSkipped(stderr) }).toEqual({
+      status: '1',
+      files: 'model',
+      gitStatus: '',
       skipped: ['.gitignore'],
     });
   });
@@ -97,9 +115,9 @@ db.close()`;
     const { stdout, stderr } = await run(`set -e; ${PROJECT} echo "${study}" >study.py
       start 'python3 study.py'; await_line ^
       dshctl fetch $job >&2; ssh h2 touch resume; dshctl wait $job; dshctl fetch $job >&2
-      echo $job; cd $R; ls; sqlite3 study.db 'select count(*) from t'`);
-    const [job, ...lines] = stdout.trim().split('\n');
-    expect(lines, stderr).toEqual(['study.db', '100']);
+      label job echo $job; cd $R; label files ls; label rows sqlite3 study.db 'select count(*) from t'`);
+    const { job, ...results } = parseLabels(stdout);
+    expect(results, stderr).toEqual({ files: 'study.db', rows: '100' });
 
     const trash = /moved .*study.db-wal.* to (.*)/.exec(stderr)![1]!;
     expect(await check(`dshctl clean ${job}`)).toMatch(
@@ -116,10 +134,13 @@ db.close()`;
     const { stdout, stderr } =
       await run(`set -e; ${PROJECT} mkdir /media/app; cd /media/app; echo a >sent
       finish 'mkdir d; echo a | tee edited d/new; echo b >sent'; dshctl fetch $job >&2; echo b | tee $R/edited >$R/own
-      on_node 'rm -r *; echo a >sent'; dshctl clean $job || dshctl fetch $job >&2; (cd $R; grep -r . | sort)
+      on_node 'rm -r *; echo a >sent'; dshctl clean $job || dshctl fetch $job >&2; label results; (cd $R; grep -r . | sort)
       for text in b c; do on_node "mkdir d; echo $text >d/new"; dshctl fetch $job; on_node 'rm -r d'; dshctl fetch $job; done >&2
-      cd ~/.local/state/dsh/handovers/$job/removed; grep -r . | sort`);
-    expect(stdout, stderr).toBe('edited:b\nown:b\nd/new:a\nsent:b\n~2~/d/new:b\n~3~/d/new:c\n');
+      cd ~/.local/state/dsh/handovers/$job/removed; label removed; grep -r . | sort`);
+    expect(parseLabels(stdout), stderr).toEqual({
+      results: 'edited:b\nown:b',
+      removed: 'd/new:a\nsent:b\n~2~/d/new:b\n~3~/d/new:c',
+    });
     expect(stderr).toMatch(/such as the removal of .*kept edited, which/s);
   });
 
@@ -132,9 +153,12 @@ db.close()`;
   ] as const)('removes nothing after %s', async ([, script, message]) => {
     const { stdout, stderr } =
       await run(`${PROJECT} finish 'mkdir d; touch d/a d/b'; dshctl fetch $job >&2
-      on_node '${script}'; dshctl fetch $job >&2; echo $? $(ls $R/d); dshctl clean $job; echo $?`);
-    expect({ stdout, stderr }).toEqual({
-      stdout: '1 a b\n1\n',
+      on_node '${script}'; dshctl fetch $job >&2; label fetchStatus echo $?; label files ls $R/d
+      dshctl clean $job; label cleanStatus echo $?`);
+    expect({ ...parseLabels(stdout), stderr }).toEqual({
+      fetchStatus: '1',
+      files: 'a\nb',
+      cleanStatus: '1',
       stderr: expect.stringMatching(message),
     });
   });
@@ -142,8 +166,9 @@ db.close()`;
   test('skips only the names that rsync cannot fetch', async () => {
     const { stdout, stderr } =
       await run(String.raw`${PROJECT} finish 'echo 1 >a'; dshctl fetch $job >&2
-      on_node 'echo 2 | tee a "a\[1]" "a[1]" >"a\b"'; dshctl fetch $job >&2; echo $?; dshctl clean $job; cd $R; grep . *`);
-    expect(stdout, stderr).toBe('1\na:2\na[1]:2\na\\b:2\n');
+      on_node 'echo 2 | tee a "a\[1]" "a[1]" >"a\b"'; dshctl fetch $job >&2; label status echo $?
+      dshctl clean $job; cd $R; label results grep . *`);
+    expect(parseLabels(stdout), stderr).toEqual({ status: '1', results: 'a:2\na[1]:2\na\\b:2' });
     expect(listSkipped(stderr)).toEqual(['a\\[1]']);
   });
 
@@ -151,17 +176,30 @@ db.close()`;
     const { stdout, stderr } =
       await run(`${PROJECT} echo out/ >.gitignore; mkdir out; echo 0 >out/config
       for n in 1 2; do finish "echo $n | tee out/config out/step-$n"; jobs="$jobs $job"; done
-      dshctl fetch h2:999 $jobs >&2; echo $? $(cat out/*; for job in $jobs; do cat dsh-results/\${job/:/-}/out/*; done)
-      dshctl clean $jobs >&2; echo $?`);
-    expect(stdout, stderr).toBe('1 0 1 1 2 2\n0\n');
+      dshctl fetch h2:999 $jobs >&2; label fetchStatus echo $?; label project cat out/*
+      set -- $jobs; label first cat dsh-results/\${1/:/-}/out/*; label second cat dsh-results/\${2/:/-}/out/*
+      dshctl clean $jobs >&2; label cleanStatus echo $?`);
+    expect(parseLabels(stdout), stderr).toEqual({
+      fetchStatus: '1',
+      project: '0',
+      first: '1\n1',
+      second: '2\n2',
+      cleanStatus: '0',
+    });
     expect(stderr).toMatch(/h2:999 has no snapshot/);
   });
 
   test('remembers --into, and avoids a name that is taken', async () => {
     const script = `finish 'echo 1 >a'; name=\${job/:/-}; mkdir -p ~/runs/$name; echo other >~/runs/$name/a
       dshctl fetch --into ~/runs $job >&2; on_node 'echo 2 >a'; dshctl fetch $job >&2; dshctl fetch --into ../runs $job >&2
-      dshctl clean $job >&2; ls -A; ls -A ~/runs | wc -l; cat ~/runs/$name/a ~/runs/$name.2/a`;
-    expect(await check(PROJECT + script)).toBe('.git\n2\nother\n2');
+      dshctl clean $job >&2; label projectFiles ls -A; label runCount; ls -A ~/runs | wc -l
+      label existing cat ~/runs/$name/a; label fetched cat ~/runs/$name.2/a`;
+    expect(parseLabels(await check(PROJECT + script))).toEqual({
+      projectFiles: '.git',
+      runCount: '2',
+      existing: 'other',
+      fetched: '2',
+    });
   });
 
   test('follows no link that has taken the place of its directory', async () => {
@@ -173,15 +211,18 @@ db.close()`;
 
   test("adds nothing to another job's directory that has got its name", async () => {
     const script = `finish 'touch step-1'; first=$job; name=$R; finish 'touch step-2'; dshctl fetch $first $job >&2
-      rm -r $name; mv $R $name; dshctl fetch $first >&2; ls $name; ls $name.2`;
-    expect(await check(PROJECT + script)).toBe('step-2\nstep-1');
+      rm -r $name; mv $R $name; dshctl fetch $first >&2; label renamed ls $name; label fetched ls $name.2`;
+    expect(parseLabels(await check(PROJECT + script))).toEqual({
+      renamed: 'step-2',
+      fetched: 'step-1',
+    });
   });
 
   test('keeps no outdated result under the name of a skipped link', async () => {
     const script = `finish 'touch a model; ln -s a latest'; dshctl fetch $job >&2
       on_node 'ln -sf /tmp/model; ln -sf /tmp/model latest'; dshctl fetch $job >&2; dshctl clean $job >&2
-      ls $R; ls ~/.local/state/dsh/handovers/$job/removed`;
-    expect(await check(PROJECT + script)).toBe('a\nmodel');
+      label results ls $R; label removed ls ~/.local/state/dsh/handovers/$job/removed`;
+    expect(parseLabels(await check(PROJECT + script))).toEqual({ results: 'a', removed: 'model' });
   });
 
   test('only mentions a link that leaves the project', async () => {
@@ -199,12 +240,11 @@ db.close()`;
       `printf '#!/bin/sh\\n/usr/bin/rsync "$@"; exit 11' | install /dev/stdin /usr/local/bin/rsync`,
     );
     onTestFinished(async () => void (await sudo('h2', 'rm /usr/local/bin/rsync')));
-    expect(
-      await run(
-        `${PROJECT} dshctl fetch ${job}; echo $?; touch b; dsh -q --detach=h2 true; echo $?`,
-      ),
-    ).toMatchObject({
-      stdout: expect.stringMatching(/1\n125\n$/),
+    const { stdout, stderr } = await run(`${PROJECT} dshctl fetch ${job}; label fetchStatus echo $?
+      touch b; dsh -q --detach=h2 true; label submitStatus echo $?`);
+    expect({ ...parseLabels(stdout), stderr }).toMatchObject({
+      fetchStatus: '1',
+      submitStatus: '125',
       stderr: expect.stringMatching(
         /^(?:dsh(?:ctl)?: the transfer with h2 failed: .*code 11.*\n){2}$/,
       ),
@@ -215,17 +255,30 @@ db.close()`;
     const { stdout, stderr } = await run(`${PROJECT} mkdir ~/outside; echo mine >~/outside/file
       finish :; dshctl fetch $job >&2; on_node 'mkdir -p out/.git/hooks .GIT; touch out/new file out/.git/hooks/a .git/a tool; chmod 6755 tool; mkfifo pipe
         ln -s ../outside up; ln -s /etc etc; ln -s .git repository; ln -s $PWD/tool latest'
-      cd $R; ln -s ~/outside out; ln -s ~/outside/file file; dshctl fetch $job; echo $?; rm out file
-      dshctl fetch $job >/dev/null; echo $?; cat ~/outside/*; ls -A ~/outside/* out/* ../../.git/a; stat -c %a tool; readlink latest`);
-    expect(stdout).toBe('1\n1\nmine\n/home/anna/outside/file\nout/new\n755\ntool\n');
+      cd $R; ln -s ~/outside out; ln -s ~/outside/file file; dshctl fetch $job; label conflictStatus echo $?; rm out file
+      dshctl fetch $job >/dev/null; label nextStatus echo $?; label outside cat ~/outside/*
+      label files ls -A ~/outside/* out/* ../../.git/a; label mode stat -c %a tool; label link readlink latest`);
+    expect(parseLabels(stdout)).toEqual({
+      conflictStatus: '1',
+      nextStatus: '1',
+      outside: 'mine',
+      files: '/home/anna/outside/file\nout/new',
+      mode: '755',
+      link: 'tool',
+    });
     expect(stderr).toContain('conflict in out, out/new: the local link out is in its way');
     expect(listSkipped(stderr)?.join(' ')).toBe('.GIT etc out/.git pipe repository up');
   });
 
   test('creates no bare repository, and keeps the snapshot that has one', async () => {
     const { stdout, stderr } = await run(`${PROJECT} finish 'git init -q --bare r'
-      dshctl fetch $job >&2; echo $?; git -C $R/r rev-parse --is-bare-repository; dshctl clean $job; echo $?`);
-    expect(stdout, stderr).toMatch(/^1\n(?:false\n)?1\n$/);
+      dshctl fetch $job >&2; label fetchStatus echo $?; label isBare git -C $R/r rev-parse --is-bare-repository
+      dshctl clean $job; label cleanStatus echo $?`);
+    expect(parseLabels(stdout), stderr).toEqual({
+      fetchStatus: '1',
+      isBare: expect.stringMatching(/^(?:false)?$/),
+      cleanStatus: '1',
+    });
     expect(stderr).toMatch(
       /skipped r\/HEAD: git would take its directory for a repository; copy it/,
     );
@@ -272,8 +325,12 @@ db.close()`;
       printf '#!/bin/sh\\necho $$ >~/pid; exec /usr/bin/rsync --bwlimit=100 "$@"' >~/slow/rsync; chmod +x ~/slow/rsync
       PATH=~/slow:$PATH dshctl fetch $job >&2 &
       until ls .dsh-fetch-*/files/.large.* >&2; do sleep 0.1; done; kill -${signal} $!; wait; kill $(cat ~/pid) || true
-      cat large; dshctl fetch $job >&2; sha256sum -c sum; ls -A | xargs`;
-    expect(await check(PROJECT + script)).toBe('old\nlarge: OK\nlarge sum');
+      label interrupted cat large; dshctl fetch $job >&2; label checksum sha256sum -c sum; label files; ls -A | xargs`;
+    expect(parseLabels(await check(PROJECT + script))).toEqual({
+      interrupted: 'old',
+      checksum: 'large: OK',
+      files: 'large sum',
+    });
   });
 
   test('survives a full local disk, and needs no space on the node', async ({ onTestFinished }) => {
@@ -285,10 +342,13 @@ db.close()`;
       `cd /mnt; echo old >out; dsh --detach=h2 --sh 'cat /dev/urandom >out; sha256sum out'`,
     );
     const { stdout, stderr } = await run(
-      `cd /mnt; dshctl wait ${job}; dshctl fetch ${job}; echo $? $(ls -A dsh-results/*) $(cat out)`,
+      `cd /mnt; dshctl wait ${job}; dshctl fetch ${job}; label status echo $?
+      label results ls -A dsh-results/*; label local cat out`,
     );
-    expect({ stdout, stderr }).toEqual({
-      stdout: '1 old\n',
+    expect({ ...parseLabels(stdout), stderr }).toEqual({
+      status: '1',
+      results: '',
+      local: 'old',
       stderr: expect.stringMatching(/^dshctl: .*No space left.*\n$/),
     });
     await sudo('h1', 'mount -o remount,size=9m /mnt');

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { readDocSection } from '../../fixtures/doc-section.ts';
 import { useLaptop } from '../../fixtures/laptop.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 const STORE = '/home/anna/.local/share/dsh-snapshots';
 const PROJECT = `cd "$(mktemp -d ~/'my [project].XXXX')"; git init -q 2>/dev/null || mkdir .git
@@ -83,8 +84,12 @@ describe('dsh --detach=NODE', {
 
   test('sends an edit that keeps the size and the time, and leaves the earlier job alone', async () => {
     const script = `for text in a b; do echo $text >file; touch -d 2020-01-01 file; first=$job
-      follow cat "$PWD/file"; done; dshctl logs -f $(dshctl rerun $first)`;
-    expect(await check(PROJECT + script)).toBe('a\nb\na\na');
+      label "job $text" follow cat "$PWD/file"; done; label rerun dshctl logs -f $(dshctl rerun $first)`;
+    expect(parseLabels(await check(PROJECT + script))).toEqual({
+      'job a': 'a',
+      'job b': 'b',
+      rerun: 'a\na',
+    });
   });
 
   test('passes arguments and variables unchanged, although the login prints text', async () => {
@@ -98,12 +103,15 @@ describe('dsh --detach=NODE', {
     const script = `mkdir src; echo "import sys; sys.path.append('$PWD/src')" >$site/editable.pth
       echo 'print(1)' | tee src/own.py >$site/dependency.py
       submit() { follow .venv/bin/python -c 'import own, dependency'; }
-      submit; first=$job; python -c 'import dependency' >&2
-      echo 'print(2)' >src/own.py; submit; echo 'print(30)' >$site/dependency.py; submit
-      follow touch $site/new >&2 || follow touch .venv/new >&2 || dshctl logs -f $(dshctl rerun $first)`;
-    expect((await check(PROJECT + VENV + script)).replaceAll('\n', ' ')).toBe(
-      '1 1 2 1 2 30 1 1 1 1',
-    );
+      label first submit; first=$job; python -c 'import dependency' >&2
+      echo 'print(2)' >src/own.py; label editedProject submit; echo 'print(30)' >$site/dependency.py; label editedDependency submit
+      follow touch $site/new >&2 || follow touch .venv/new >&2 || label rerun dshctl logs -f $(dshctl rerun $first)`;
+    expect(parseLabels((await check(PROJECT + VENV + script)).replaceAll('\n', ' '))).toEqual({
+      first: '1 1',
+      editedProject: '2 1',
+      editedDependency: '2 30',
+      rerun: '1 1 1 1',
+    });
     expect(await check(`ls ${STORE}/environments | wc -l`, 'h2')).toBe('2');
   });
 
@@ -173,8 +181,12 @@ describe('dsh --detach=NODE', {
     const script = `step() { ssh h2 "touch ~/step$1"; until dshctl logs $job | grep -q ^$1; do sleep 0.1; done; dshctl fetch $job >&2; cat dsh-results/*/a; }
       job=$(dsh --detach=h2 -H h3 --sh 'await() { until [ -e ~/step$1 ]; do sleep 0.1; done; }
         echo old >a; echo 1; await 2; exec 3>a; echo part >&3; sync a; echo 2; await 3; echo rest >&3; exec 3>&-; echo 3')
-      step 1; step 2; ssh h2 touch step3; dshctl wait $job; step 3`;
-    expect(await check(PROJECT + script)).toBe('old\nold\npart\nrest');
+      label before step 1; label whileOpen step 2; ssh h2 touch step3; dshctl wait $job; label closed step 3`;
+    expect(parseLabels(await check(PROJECT + script))).toEqual({
+      before: 'old',
+      whileOpen: 'old',
+      closed: 'part\nrest',
+    });
   });
 
   test("does not replace a script's program with the node's", async () => {
@@ -220,10 +232,13 @@ describe('dsh --detach=NODE', {
   test('uses only the nodes that NODE reaches without the forwarded agent', async () => {
     await check('mv .ssh/id_ed25519 key', 'h2');
     const { stdout, stderr } = await run(`${PROJECT} eval $(ssh-agent) >&2; ssh-add -q
-      ssh -A h2 'sed -i /Identit[iy][eA]/d .ssh/config'; sed -i /IdentityAgent/d ~/.ssh/config; ssh -A h2 ssh h3 hostname
-      follow -e 'ssh -A' printenv DSH_EXCLUDE SSH_AUTH_SOCK; ssh-agent -k >&2`);
+      ssh -A h2 'sed -i /Identit[iy][eA]/d .ssh/config'; sed -i /IdentityAgent/d ~/.ssh/config; label withAgent ssh -A h2 ssh h3 hostname
+      label excluded follow -e 'ssh -A' printenv DSH_EXCLUDE SSH_AUTH_SOCK; ssh-agent -k >&2`);
     await check('mv key .ssh/id_ed25519', 'h2');
-    expect(stdout).toMatch(/^h3\n(?:h1,h3|h3,h1)\n$/);
+    expect(parseLabels(stdout)).toEqual({
+      withAgent: 'h3',
+      excluded: expect.stringMatching(/^(?:h1,h3|h3,h1)$/),
+    });
     expect(stderr).toMatch(
       /cannot reach h3 .*Permission denied.*\n.*runs on h2, with the system software and home directory of h2/,
     );

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { PROJECT } from '../../fixtures/handover-scripts.ts';
 import { useLaptop } from '../../fixtures/laptop.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 describe('dshctl fetch', {
   tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
@@ -17,8 +18,9 @@ describe('dshctl fetch', {
       start 'echo intact >model; echo 1 >log; echo saved; until [ -e /tmp/again ]; do sleep 0.1; done
         exec 3>model; echo saving; until [ -e /tmp/end ]; do ${step}; sleep 0.002; done; echo new >model; rm /tmp/again /tmp/end'
       await_line saved; dshctl fetch $job >&2; ssh h2 touch /tmp/again; await_line saving; dshctl fetch $job >&2
-      cat $R/model; uniq $R/log; ssh h2 touch /tmp/end; dshctl wait $job; dshctl fetch $job >&2; cat $R/model`);
-    expect(stdout, stderr).toBe('intact\n1\n2\nnew\n');
+      label during cat $R/model; label log uniq $R/log
+      ssh h2 touch /tmp/end; dshctl wait $job; dshctl fetch $job >&2; label after cat $R/model`);
+    expect(parseLabels(stdout), stderr).toEqual({ during: 'intact', log: '1\n2', after: 'new' });
     expect(stderr).toContain('kept the local copy of model, which is being written on h2');
   });
 
@@ -27,9 +29,9 @@ describe('dshctl fetch', {
 file = open('a', 'w+b'); file.truncate(3); memory = mmap.mmap(file.fileno(), 3); memory[:] = b'old'; print(flush=True)
 while not os.path.exists('/tmp/mapped'): time.sleep(0.1)
 memory[:] = b'new'`;
-    const script = `echo "${program}" >map.py; start 'python3 map.py'; await_line ^; dshctl fetch $job >&2; cat $R/a
-      ssh h2 touch /tmp/mapped; dshctl wait $job; dshctl clean $job || dshctl fetch $job >&2; cat $R/a`;
-    expect(await check(PROJECT + script)).toBe('oldnew');
+    const script = `echo "${program}" >map.py; start 'python3 map.py'; await_line ^; dshctl fetch $job >&2; label during cat $R/a
+      ssh h2 touch /tmp/mapped; dshctl wait $job; dshctl clean $job || dshctl fetch $job >&2; label after cat $R/a`;
+    expect(parseLabels(await check(PROJECT + script))).toEqual({ during: 'old', after: 'new' });
   });
 
   test('puts no new journal beside a database that it keeps', async () => {
@@ -43,16 +45,21 @@ for count in 10, 1490:
 db.close()`;
     const script = `echo "${program}" >rows.py; start 'python3 rows.py'
       count() { dshctl fetch $job >&2; rm -rf copy; cp -r $R copy; sqlite3 copy/db 'select count(*) from t'; }
-      for rows in 10 1490; do await_line $rows; count; ssh h2 touch /tmp/rows$rows; done; dshctl wait $job; count`;
-    expect(await check(PROJECT + script)).toBe('10\n10\n1500');
+      await_line 10; label closedRows count; ssh h2 touch /tmp/rows10
+      await_line 1490; label openRows count; ssh h2 touch /tmp/rows1490; dshctl wait $job; label finalRows count`;
+    expect(parseLabels(await check(PROJECT + script))).toEqual({
+      closedRows: '10',
+      openRows: '10',
+      finalRows: '1500',
+    });
   });
 
   test('keeps the previous checkpoint of a job that has died while saving', async () => {
     const { stdout, stderr } = await run(`${PROJECT}
       start 'echo intact >model; echo saved; until [ -e /tmp/die ]; do sleep 0.1; done; printf in >model; kill -KILL $$'
       await_line saved; dshctl fetch $job >&2; ssh h2 touch /tmp/die; dshctl wait $job; dshctl fetch $job >&2
-      dshctl clean $job >&2; cat ~/.local/state/dsh/handovers/$job/removed/model $R/model`);
-    expect(stdout, stderr).toBe('intact\nin');
+      dshctl clean $job >&2; label previous cat ~/.local/state/dsh/handovers/$job/removed/model; label result cat $R/model`);
+    expect(parseLabels(stdout), stderr).toEqual({ previous: 'intact', result: 'in' });
     expect(stderr).toMatch(/has made model smaller; the previous copy is in /);
   });
 
@@ -60,7 +67,7 @@ db.close()`;
     const { stdout, stderr } =
       await run(`${PROJECT} finish 'echo intact >model'; dshctl fetch $job >&2
       coproc { on_node 'exec 3>model; echo; read x'; }; read <&$COPROC
-      dshctl fetch $job >&2; echo $? $(cat $R/model); echo >&\${COPROC[1]}`);
-    expect(stdout, stderr).toBe('1 intact\n');
+      dshctl fetch $job >&2; label status echo $?; label model cat $R/model; echo >&\${COPROC[1]}`);
+    expect(parseLabels(stdout), stderr).toEqual({ status: '1', model: 'intact' });
   });
 });

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { PROJECT, STORE } from '../../fixtures/handover-scripts.ts';
 import { useLaptop } from '../../fixtures/laptop.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 const GIT = 'git -c user.name=a -c user.email=a@example.org';
 const VENV = `python3 -m venv --without-pip .venv; echo .venv >.gitignore; . .venv/bin/activate
@@ -27,10 +28,17 @@ describe('the results of a handed-over job', {
       const script = `${VENV}; finish 'echo $DSH_ARRAY_INDEX >model$DSH_ARRAY_INDEX' --array 1-3; first=$job
         dshctl fetch $job >&2; finish 'cat model? >models' --after \${first}_2; second=$job
         finish 'python -c "import own" >>models' --after $first,$second
-        dshctl fetch $job $second | wc -l; ls dsh-results | wc -l; cat dsh-results/\${first/:/-}/models | xargs
+        label fetchLines; dshctl fetch $job $second | wc -l; label directories; ls dsh-results | wc -l
+        label models; cat dsh-results/\${first/:/-}/models | xargs; label cleanNotices
         dshctl clean $first $job | grep -c "^deleted the snapshot of $first, $second, $job$"
-        ls ~/.local/state/dsh/handovers | grep -cx -e $first -e $job || :`;
-      expect(await check(PROJECT + script)).toBe('1\n1\n1 2 3 1\n1\n0');
+        label records; ls ~/.local/state/dsh/handovers | grep -cx -e $first -e $job || :`;
+      expect(parseLabels(await check(PROJECT + script))).toEqual({
+        fetchLines: '1',
+        directories: '1',
+        models: '1 2 3 1',
+        cleanNotices: '1',
+        records: '0',
+      });
     });
 
     test.for([
@@ -51,10 +59,16 @@ describe('the results of a handed-over job', {
     test('whose snapshot stays until the whole chain can be cleaned', async () => {
       const { stdout, stderr } =
         await run(`${PROJECT} finish 'touch model'; first=$job; dshctl fetch $job >&2
-        start 'until rm ~/next; do sleep 0.1; done; touch score' --after $first; dshctl clean $first; echo $?
-        ssh h2 touch next; dshctl wait $job; dshctl clean $first; echo $?; dshctl clean --force $job; echo $?
-        dshctl clean --force $first $job >&2; echo $?`);
-      expect(stdout, stderr).toBe('1\n1\n1\n0\n');
+        start 'until rm ~/next; do sleep 0.1; done; touch score' --after $first; dshctl clean $first; label runningStatus echo $?
+        ssh h2 touch next; dshctl wait $job; dshctl clean $first; label unfetchedStatus echo $?
+        dshctl clean --force $job; label oneJobStatus echo $?
+        dshctl clean --force $first $job >&2; label chainStatus echo $?`);
+      expect(parseLabels(stdout), stderr).toEqual({
+        runningStatus: '1',
+        unfetchedStatus: '1',
+        oneJobStatus: '1',
+        chainStatus: '0',
+      });
       expect(stderr).toMatch(
         /one of the jobs .* has not finished;.*\n.*such as score.*--force h2:\d+ h2:\d+\n/,
       );
@@ -80,8 +94,9 @@ describe('the results of a handed-over job', {
       const { stdout, stderr } =
         await run(`${PROJECT + VENV}; echo data >>.gitignore; echo a | tee a >data
         finish 'touch model' --include data; first=$job; name=\${PWD##*/}; ${change}
-        dsh -q --detach=h2 $options --after $first true; echo $?; ssh h2 ls "${STORE}/jobs/*/project/$name/model" | wc -l`);
-      expect(stdout, stderr).toBe('125\n1\n');
+        dsh -q --detach=h2 $options --after $first true; label status echo $?
+        label keptModels; ssh h2 ls "${STORE}/jobs/*/project/$name/model" | wc -l`);
+      expect(parseLabels(stdout), stderr).toEqual({ status: '125', keptModels: '1' });
       expect(stderr).toMatch(message);
     });
 
@@ -106,10 +121,17 @@ describe('the results of a handed-over job', {
     ] as const)('%s', async ([, script]) => {
       const { stdout, stderr } =
         await run(`${PROJECT} for n in 1 2; do ${GIT} commit -qm $n --allow-empty; done
-        finish '${script}'; dshctl fetch $job >&2 2>~/advice; echo $?; dshctl clean $job; echo $?
-        eval "$(grep -oP '(?<=run: ).*' ~/advice)"; git log --format=%s $(git branch --list 'dsh/*'); git status -s
+        finish '${script}'; dshctl fetch $job >&2 2>~/advice; label fetchStatus echo $?; dshctl clean $job; label cleanStatus echo $?
+        eval "$(grep -oP '(?<=run: ).*' ~/advice)"; label commits git log --format=%s $(git branch --list 'dsh/*'); label gitStatus git status -s
+        label laterStatuses
         for command in fetch clean 'clean --force'; do dshctl $command $job >&2; echo $command $?; done`);
-      expect(stdout, stderr).toBe('1\n1\nbest\n2\n1\nfetch 0\nclean 1\nclean --force 0\n');
+      expect(parseLabels(stdout), stderr).toEqual({
+        fetchStatus: '1',
+        cleanStatus: '1',
+        commits: 'best\n2\n1',
+        gitStatus: '',
+        laterStatuses: 'fetch 0\nclean 1\nclean --force 0',
+      });
     });
 
     test('also if the submitted commit is gone', async () => {
@@ -131,9 +153,18 @@ describe('the results of a handed-over job', {
     const script = `${setup}
       for into in '' --into=runs; do finish 'echo a >model'; dshctl fetch $into $job >&2; done
       list='find -name .git -prune -o -print'; model=$(echo dsh-results/*/model)
-      dshctl logs -f $(dsh --detach=h2 $list); dsh --sync -H h2 $list
-      dshctl logs -f $(dsh --detach=h2 --include $model cat $model); dsh --sync -H h2 --include $model cat $model
-      dshctl uninclude $model >&2; dsh --sync -H h2 --sh "echo b >$model; touch dsh-results/new"; cat $model; ls dsh-results | wc -l`;
-    expect(await check(PROJECT + script)).toBe('.\n.\na\na\na\n1');
+      label snapshotFiles dshctl logs -f $(dsh --detach=h2 $list); label workspaceFiles dsh --sync -H h2 $list
+      label includedInSnapshot dshctl logs -f $(dsh --detach=h2 --include $model cat $model)
+      label includedInWorkspace dsh --sync -H h2 --include $model cat $model
+      dshctl uninclude $model >&2; dsh --sync -H h2 --sh "echo b >$model; touch dsh-results/new"
+      label local cat $model; label localEntries; ls dsh-results | wc -l`;
+    expect(parseLabels(await check(PROJECT + script))).toEqual({
+      snapshotFiles: '.',
+      workspaceFiles: '.',
+      includedInSnapshot: 'a',
+      includedInWorkspace: 'a',
+      local: 'a',
+      localEntries: '1',
+    });
   });
 });

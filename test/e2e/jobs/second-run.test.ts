@@ -7,6 +7,7 @@ import {
   condaPrefix,
 } from '../../../tools/provision/conda-environments.mjs';
 import { useLaptop } from '../../fixtures/laptop.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 /** `fetch JOB` sets `into` to the directory with the results. */
 const FUNCTIONS = `commit() { git add -A; git -c user.name=a -c user.email=a@example.org commit -qm first; }
@@ -84,11 +85,16 @@ describe('the second run', {
     const inspect = `import sqlite3, torch
 state = torch.load('checkpoints/baseline.pt')
 rows, = sqlite3.connect('logs/baseline.db').execute('select count(*) from losses').fetchone()
-print(state['optimizer']['param_groups'][0]['lr'], state['step'], rows, open('logs/train.log').read().count('saved'))`;
+print('[[rate]]', state['optimizer']['param_groups'][0]['lr'], '[[step]]', state['step'], '[[rows]]', rows)
+print('[[saves]]', open('logs/train.log').read().count('saved'))`;
     for (const [index, directory] of directories.entries()) {
-      expect(await check(`cd ${directory}; ~/env/bin/python -c "${inspect}"`)).toBe(
-        `0.00${index + 1} ${steps[index]} ${steps[index]} 1`,
-      );
+      const output = await check(`cd ${directory}; ~/env/bin/python -c "${inspect}"`);
+      expect(parseLabels(output)).toEqual({
+        rate: `0.00${index + 1}`,
+        step: steps[index],
+        rows: steps[index],
+        saves: '1',
+      });
     }
   });
 });

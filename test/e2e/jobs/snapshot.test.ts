@@ -1,5 +1,6 @@
 /** Tests what a handed-over job finds: the project's shape, and the node's login and own files. */
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { LABEL_FUNCTION, parseLabels } from '../../fixtures/labels.ts';
 import { useLaptop } from '../../fixtures/laptop.ts';
 
 const PROJECT = `cd "$(mktemp -d ~/'my [project].XXXX')"; git init -q
@@ -38,13 +39,17 @@ describe('a handed-over job', {
     test('but a directory that is left empty still counts as missing', async () => {
       const { stdout, stderr } =
         await run(`${PROJECT} printf 'lib/\\ntools/\\nbin/ls\\n' >.gitignore
-        mkdir lib; touch lib/a.py; PYTHONPATH=lib follow true; echo $?
+        mkdir lib; touch lib/a.py; PYTHONPATH=lib follow true; label libraryStatus echo $?
         ${program('tools/perl', 'mine')} ${program('bin/ls', 'mine')} ${program('bin/sed', 'mine')} touch tools/env
-        PATH=$PWD/tools:$PWD/bin:$PATH follow --sh 'perl -v; ls; sed; env echo works'`);
+        PATH=$PWD/tools:$PWD/bin:$PATH follow --sh '${LABEL_FUNCTION} label perl perl -v; label ls ls; label sed sed; label env env echo works'`);
       expect(stderr).toContain('lib is not in the snapshot');
-      expect(stdout).toMatch(
-        /^125\n.*perl was not handed over.*\n.*ls was not handed over.*\nmine\nworks\n$/,
-      );
+      expect(parseLabels(stdout)).toEqual({
+        libraryStatus: '125',
+        perl: expect.stringMatching(/^.*perl was not handed over.*$/),
+        ls: expect.stringMatching(/^.*ls was not handed over.*$/),
+        sed: 'mine',
+        env: 'works',
+      });
     });
 
     test.for([
@@ -76,10 +81,13 @@ describe('a handed-over job', {
     test('without history, configuration or hooks, and the repository is no result', async () => {
       const output = await check(`${PROJECT} echo SECRET >a; commit first; echo b >a; commit second
         git remote add origin https://SECRET@example.org; echo SECRET >.git/hooks/pre-push; git branch SECRET
-        follow --sh 'git fsck && git rev-list --all --count; git cat-file --batch-all-objects --batch | grep SECRET
+        label remoteCommitCount follow --sh 'git fsck && git rev-list --all --count; git cat-file --batch-all-objects --batch | grep SECRET
           grep -r SECRET .git; git branch --list SECRET; git -c user.name=a -c user.email=a@b commit -qm c --allow-empty'
-        dshctl clean --force $job >&2; git log --format=%s`);
-      expect(output).toBe('1\nsecond\nfirst');
+        dshctl clean --force $job >&2; label localCommits git log --format=%s`);
+      expect(parseLabels(output)).toEqual({
+        remoteCommitCount: '1',
+        localCommits: 'second\nfirst',
+      });
     });
 
     test.for([
@@ -97,20 +105,33 @@ describe('a handed-over job', {
     ])("and neither its repository nor the node's (%s)", async ([reason, setup]) => {
       await changeNode('git init -q', 'rm -rf .git');
       const { stdout, stderr } = await run(`${PROJECT} { ${setup}; } >&2
-        follow --sh 'git rev-parse 2>&-; echo $?; env -i git rev-parse 2>&-; echo $?; git init -q /tmp/$$'
-        echo $?; dshctl fetch $job >&2; echo $?; ls -d /tmp/dsh-repository-*`);
-      expect(stdout).toMatch(/^128\n128\n0\n0\n/);
+        follow --sh '${LABEL_FUNCTION} git rev-parse 2>&-; label gitStatus echo $?
+          env -i git rev-parse 2>&-; label emptyEnvironmentStatus echo $?; git init -q /tmp/$$'
+        label jobStatus echo $?; dshctl fetch $job >&2; label fetchStatus echo $?; label temporary ls -d /tmp/dsh-repository-*`);
+      expect(parseLabels(stdout)).toEqual({
+        gitStatus: '128',
+        emptyEnvironmentStatus: '128',
+        jobStatus: '0',
+        fetchStatus: '0',
+        temporary: expect.any(String),
+      });
       expect(stderr).toMatch(new RegExp(`skipped the git repository: .*${reason}`));
       await expect.poll(() => check('find /tmp -maxdepth 1 -name "dsh-repository-*"')).toBe('');
     });
 
     test('with its virtualenv, which is not in PATH unless it is active', async () => {
       const script = `mkdir src; echo 'print(1)' >src/own.py; echo "$PWD/src" >$(echo .venv/lib/*/site-packages)/a.pth
-        follow --sh '${IN_VENV}; . .venv/bin/activate; ${IN_VENV}; python -c "import own"'; dshctl fetch $job >&2; ls dsh-results/*`;
-      expect(
+        follow --sh '${LABEL_FUNCTION} label inactive ${IN_VENV}; . .venv/bin/activate; label active ${IN_VENV}; label imported python -c "import own"'
+        dshctl fetch $job >&2; label results ls dsh-results/*`;
+      const output =
         await check(`git init -q plain; ln -s plain alias; ${PROJECT} cd ~/plain; python3 -m venv --without-pip ~/alias/.venv
-${script}`),
-      ).toBe('False\nTrue\n1');
+${script}`);
+      expect(parseLabels(output)).toEqual({
+        inactive: 'False',
+        active: 'True',
+        imported: '1',
+        results: '',
+      });
     });
 
     test.for([
@@ -135,8 +156,8 @@ ${script}`),
       onTestFinished(async () => void (await check('rm -r .local/lib/python3*')));
       const { stdout, stderr } = await run(`${PROJECT} mkdir -p $(python3 -m site --user-site)
         printf '#!${interpreter}\\nprint("ran")' >train.py; chmod +x train.py
-        follow ./train.py; echo $?; PYTHONNOUSERSITE=1 follow ./train.py`);
-      expect(stdout, stderr).toBe('125\nran\n');
+        follow ./train.py; label status echo $?; label withoutUserSite; PYTHONNOUSERSITE=1 follow ./train.py`);
+      expect(parseLabels(stdout), stderr).toEqual({ status: '125', withoutUserSite: 'ran' });
       expect(stderr).toContain('set PYTHONNOUSERSITE=1');
     },
   );
@@ -158,12 +179,16 @@ ${script}`),
       await installConda();
       await addToBashrc(PROFILE);
       const report = `--cpus 1 --sh 'python3; echo $HF_HOME $MINE $TMPDIR $OMP_NUM_THREADS $PYTHONPATH [$DSH_ARRAY_INDEX]; printf $BYTES | od -An -to1'`;
-      const expected = 'conda\n/hf mine /var/tmp 1 /python []\n 377\n';
+      const expected = 'conda\n/hf mine /var/tmp 1 /python []\n 377';
       const { stdout, stderr } = await run(`export MINE=mine TMPDIR=/tmp
         dsh -H h2 printenv HF_HOME; dsh --node-system -H h2 printenv HF_HOME; ssh h2 'test ! -e logins' || exit
-        for n in 1 2; do ${noMount('once')} ${report}; done; ssh h2 'wc -l <logins'; ${PROJECT} follow -q ${report}`);
-      expect({ stdout, stderr }).toEqual({
-        stdout: `${expected}${expected}1\n${expected}`,
+        for each in first second; do label $each ${noMount('once')} ${report}; done; label logins ssh h2 'wc -l <logins'
+        ${PROJECT} label handedOver follow -q ${report}`);
+      expect({ ...parseLabels(stdout), stderr }).toEqual({
+        first: expected,
+        second: expected,
+        logins: '1',
+        handedOver: expected,
         stderr: '',
       });
     });
@@ -171,8 +196,13 @@ ${script}`),
     test('but a copied environment comes first, and gets no libraries from it', async () => {
       await installConda();
       await addToBashrc(PROFILE);
-      const script = `. .venv/bin/activate; follow --sh '${IN_VENV}; only; echo $HF_HOME $GIT_DIR $PYTHONPATH $CONDA_PREFIX $LD_LIBRARY_PATH'`;
-      expect(await check(PROJECT + VENV + script)).toBe('True\nconda\n/hf');
+      const script = `. .venv/bin/activate; follow --sh '${LABEL_FUNCTION} label inVirtualenv ${IN_VENV}; label nodeProgram only
+        label variables echo $HF_HOME $GIT_DIR $PYTHONPATH $CONDA_PREFIX $LD_LIBRARY_PATH'`;
+      expect(parseLabels(await check(PROJECT + VENV + script))).toEqual({
+        inVirtualenv: 'True',
+        nodeProgram: 'conda',
+        variables: '/hf',
+      });
     });
 
     test('and so does a shared directory', async () => {
@@ -187,12 +217,16 @@ ${script}`),
       await installConda();
       await addToBashrc(PROFILE);
       const { stdout, stderr } =
-        await run(`${PROJECT} follow only; follow ~/conda/bin/only; follow typo; echo $?
+        await run(`${PROJECT} label byName follow only; label byPath follow ~/conda/bin/only; follow typo; label typoStatus echo $?
         ${program('~/own/tool', 'mine')} ${program('~/own/ls', 'mine')} ${program('~/own/uv', 'mine')} PATH=$PATH:~/own
-        follow tool; echo $?; follow --sh 'ls -d .; tool; uv run a'; follow uv run python train.py`);
-      expect(stdout).toMatch(
-        /^conda\nconda\n127\n125\n\.\n.*tool was not handed over.*\n.*: uv run dsh .*\n$/,
-      );
+        follow tool; label ownToolStatus echo $?; label script follow --sh 'ls -d .; tool; uv run a'; follow uv run python train.py`);
+      expect(parseLabels(stdout)).toEqual({
+        byName: 'conda',
+        byPath: 'conda',
+        typoStatus: '127',
+        ownToolStatus: '125',
+        script: expect.stringMatching(/^\.\n.*tool was not handed over.*\n.*: uv run dsh .*$/),
+      });
       expect(stderr).toContain('typo: command not found');
       expect(stderr).toContain(': uv run dsh --detach=h2 COMMAND\n');
     });
@@ -202,11 +236,19 @@ ${script}`),
       await addToBashrc(PROFILE);
       const { stdout, stderr } = await run(`${PROJECT} ${program('~/toolchain/tool', 'mine')}
         echo '#!/usr/bin/env tool' >script; chmod +x script; touch ~/toolchain/data; PATH=~/toolchain:$PATH
-        for name in tool ./script; do follow $name; echo $?; follow --node-system $name; done
-        follow --node-system cat ~/toolchain/data; echo $?
-        PYTHONPATH=~/toolchain follow --node-system true; echo $?
-        ${program('bin/tool', 'project')} PATH=$PWD/bin:$PATH follow --node-system tool`);
-      expect(stdout, stderr).toBe('125\nconda\n125\nconda\n125\n125\nproject\n');
+        for name in tool ./script; do follow $name; label "$name status" echo $?; label "--node-system $name" follow --node-system $name; done
+        follow --node-system cat ~/toolchain/data; label dataStatus echo $?
+        PYTHONPATH=~/toolchain follow --node-system true; label libraryStatus echo $?
+        ${program('bin/tool', 'project')} label projectTool; PATH=$PWD/bin:$PATH follow --node-system tool`);
+      expect(parseLabels(stdout), stderr).toEqual({
+        'tool status': '125',
+        '--node-system tool': 'conda',
+        './script status': '125',
+        '--node-system ./script': 'conda',
+        dataStatus: '125',
+        libraryStatus: '125',
+        projectTool: 'project',
+      });
       expect(stderr.match(/add --node-system$/gm)).toHaveLength(2);
     });
 

@@ -2,6 +2,7 @@
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 describe('dsh --sync in a cluster', { tags: syncTags }, () => {
   const { run, sudo, getHosts } = useSyncHosts();
@@ -17,15 +18,22 @@ describe('dsh --sync in a cluster', { tags: syncTags }, () => {
   });
 
   test('chooses a remote node, and prints it', async () => {
-    const { stdout, stderr } = await run(`dsh --sync -x pod --sh 'hostname >out'; cat out
-      dsh --sync --gpus 1 hostname; dsh --sync -x pod,locked hostname; echo $?`);
-    expect(stdout, stderr).toBe('locked pod 125');
+    const { stdout, stderr } =
+      await run(`dsh --sync -x pod --sh 'hostname >out'; label withoutPod cat out
+      label withGpu dsh --sync --gpus 1 hostname; dsh --sync -x pod,locked hostname; label noNodeStatus echo $?`);
+    expect(parseLabels(stdout), stderr).toEqual({
+      withoutPod: 'locked',
+      withGpu: 'pod',
+      noNodeStatus: '125',
+    });
     expect(stderr.match(/(?<=^dsh: running on ).*/gm)).toEqual(['locked', 'pod']);
   });
 
   test('is never chosen automatically', async () => {
-    const { stdout, stderr } = await run('dsh hostname; dsh -x laptop hostname; echo $?');
-    expect(stdout, stderr).toBe('laptop 125');
+    const { stdout, stderr } = await run(
+      'label node dsh hostname; dsh -x laptop hostname; label remoteStatus echo $?',
+    );
+    expect(parseLabels(stdout), stderr).toEqual({ node: 'laptop', remoteStatus: '125' });
     expect(stderr).toContain('use dsh --sync, which needs no root, or');
   });
 
@@ -34,8 +42,11 @@ describe('dsh --sync in a cluster', { tags: syncTags }, () => {
       'mkdir -p results; echo $(hostname) $CUDA_VISIBLE_DEVICES >results/$DSH_ARRAY_INDEX';
     const { stdout, stderr } =
       await run(`job=$(dsh --sync --include results --detach --gpus 1 --array 1-4 --sh '${task}')
-      dshctl wait $job >&2; echo $? $(grep -l '^pod [01]$' results/*)`);
-    expect(stdout, stderr).toBe('0 results/1 results/2 results/3 results/4');
+      dshctl wait $job >&2; label status echo $?; label onGpus grep -l '^pod [01]$' results/*`);
+    expect(parseLabels(stdout), stderr).toEqual({
+      status: '0',
+      onGpus: 'results/1 results/2 results/3 results/4',
+    });
   });
 
   test('returns the checkpoint of a job that is killed', async () => {
@@ -48,8 +59,11 @@ describe('dsh --sync in a cluster', { tags: syncTags }, () => {
   test('carries results from one node to the next', async () => {
     const { stdout, stderr } =
       await run(`for node in pod locked pod locked; do dsh --sync -H $node --sh 'hostname >>trail'; done
-      cat trail; dsh --sync -H pod rm trail; dsh --sync -H locked ls`);
-    expect(stdout, stderr).toBe('pod locked pod locked main.sh');
+      label trail cat trail; dsh --sync -H pod rm trail; label remaining dsh --sync -H locked ls`);
+    expect(parseLabels(stdout), stderr).toEqual({
+      trail: 'pod locked pod locked',
+      remaining: 'main.sh',
+    });
   });
 
   test('works through the API', async () => {

@@ -1,5 +1,6 @@
 /** Tests that `dsh --sync` loses nothing to a full disk, a bad link or a lying node. */
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { LABEL_FUNCTION, parseLabels } from '../../fixtures/labels.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 
 const WORKSPACES = '/root/.local/share/dsh-workspaces';
@@ -20,23 +21,42 @@ describe('dsh --sync', { tags: syncTags }, () => {
     await sudo('pod', `mkdir -p ${WORKSPACES}; mount -t tmpfs -o size=2m none ${WORKSPACES}`);
     onTestFinished(async () => void (await sudo('pod', `umount -l ${WORKSPACES}`)));
     const { stdout, stderr } = await run(`echo old >data; $S -q true
-      head -c 3M /dev/urandom >data; $S true; echo $? $(wc -c <data; on_pod 'cat data; ls ../.. | grep -c incoming')
-      echo new >data; $S -q --sh 'cat data >out; mkdir build; cat /dev/zero >build/all 2>&-; exit 0'; echo $? $(cat out)`);
-    expect(stdout, stderr).toBe('125 3145728 old 0 0 new');
+      head -c 3M /dev/urandom >data; $S true; label status echo $?; label localSize wc -c <data
+      label remote on_pod 'cat data'; label partialUploads on_pod 'ls ../.. | grep -c incoming'
+      echo new >data; $S -q --sh 'cat data >out; mkdir build; cat /dev/zero >build/all 2>&-; exit 0'
+      label nextStatus echo $?; label result cat out`);
+    expect(parseLabels(stdout), stderr).toEqual({
+      status: '125',
+      localSize: '3145728',
+      remote: 'old',
+      partialUploads: '0',
+      nextStatus: '0',
+      result: 'new',
+    });
     expect(stderr).toMatch(/^dsh: pod: .*No space left.*\n$/);
   });
 
   test('loses nothing on a full local disk', async () => {
     await sudo('laptop', 'mount -t tmpfs -o size=1m none /mnt');
     const first = await run(`cd /mnt; echo old >out
-      $S -q --sh 'head -c 2M /dev/urandom >out; sha256sum out >sum'; echo $? $(cat out)
-      $S true; echo $?; dshctl clean pod:.; echo $?`);
-    expect(first.stdout, first.stderr).toBe('1 old 125 1');
+      $S -q --sh 'head -c 2M /dev/urandom >out; sha256sum out >sum'; label status echo $?; label local cat out
+      $S true; label nextStatus echo $?; dshctl clean pod:.; label cleanStatus echo $?`);
+    expect(parseLabels(first.stdout), first.stderr).toEqual({
+      status: '1',
+      local: 'old',
+      nextStatus: '125',
+      cleanStatus: '1',
+    });
     expect(first.stderr).toMatch(/^dsh: not all results have arrived from pod: .*No space left/);
 
     await sudo('laptop', 'mount -o remount,size=9m /mnt');
-    const second = await run('cd /mnt; $S true; sha256sum -c sum; ls -A');
-    expect(second.stdout, second.stderr).toBe('out: OK out sum');
+    const second = await run(
+      'cd /mnt; $S true; label checksum sha256sum -c sum; label files ls -A',
+    );
+    expect(parseLabels(second.stdout), second.stderr).toEqual({
+      checksum: 'out: OK',
+      files: 'out sum',
+    });
   });
 
   test('finds the workspace of a container that has a new name', async () => {
@@ -45,7 +65,10 @@ describe('dsh --sync', { tags: syncTags }, () => {
     );
     await sudo('pod', 'hostname f00d');
     onTestFinished(async () => void (await sudo('pod', 'hostname pod')));
-    expect((await run(`cd ~/renamed; $S --sh 'hostname; cat ck'`)).stdout).toBe('f00d saved');
+    const { stdout } = await run(
+      `cd ~/renamed; $S --sh '${LABEL_FUNCTION} label host hostname; label checkpoint cat ck'`,
+    );
+    expect(parseLabels(stdout)).toEqual({ host: 'f00d', checkpoint: 'saved' });
   });
 
   test('ignores the names that a node forges', async () => {
@@ -56,9 +79,10 @@ describe('dsh --sync', { tags: syncTags }, () => {
     onTestFinished(async () => void (await sudo('pod', 'rm /usr/local/bin/*find')));
     const { stdout, stderr } =
       await run(`mkdir ~/outside; ln -s ~/outside out; echo ignored >>.git/info/exclude
-      $S -q ln -s lying-find /usr/local/bin/find; echo $?; $S true; $S true
-      find ~ -name evil; ls ~/outside; find . ~/.local/state -lname '..' -o -lname /home/anna -o -name ignored; cat main.sh`);
-    expect(stdout, stderr).toBe('1 echo v1');
+      $S -q ln -s lying-find /usr/local/bin/find; label status echo $?; $S true; $S true
+      label planted; find ~ -name evil; ls ~/outside; find . ~/.local/state -lname '..' -o -lname /home/anna -o -name ignored
+      label script cat main.sh`);
+    expect(parseLabels(stdout), stderr).toEqual({ status: '1', planted: '', script: 'echo v1' });
     expect(stderr).toContain('skipped ../evil');
   });
 
@@ -68,10 +92,16 @@ describe('dsh --sync', { tags: syncTags }, () => {
     onTestFinished(() => laptop.setLink('lan'));
     const { stdout, stderr } = await run(`set -m
       interrupt() { : >~/log; "$@" 2>>~/log & until grep -q 'pod: copied [0-9]*%' ~/log; do sleep 0.1; done; kill -INT $!; wait $!; echo $?; }
-      head -c 200M /dev/urandom >big; interrupt $S touch ran; rm big
-      interrupt $S --sh 'head -c 200M /dev/urandom >result'; grep -c 'not all results.*interrupted' ~/log
-      on_pod 'echo small >result'; $S true; ls -A; cat result`);
-    expect(stdout, stderr).toBe('130 130 1 .git .gitignore main.sh result small');
+      head -c 200M /dev/urandom >big; label sendStatus interrupt $S touch ran; rm big
+      label fetchStatus interrupt $S --sh 'head -c 200M /dev/urandom >result'; label notices grep -c 'not all results.*interrupted' ~/log
+      on_pod 'echo small >result'; $S true; label files ls -A; label result cat result`);
+    expect(parseLabels(stdout), stderr).toEqual({
+      sendStatus: '130',
+      fetchStatus: '130',
+      notices: '1',
+      files: '.git .gitignore main.sh result',
+      result: 'small',
+    });
   });
 
   test('-v counts both copies', async () => {
@@ -99,7 +129,8 @@ describe('dsh --sync', { tags: syncTags }, () => {
     const pod = getHosts().lab.host('pod');
     await getHosts().lab.host('laptop').setLink('wifi');
     const result = run(
-      `$S --sh 'head -c 60M /dev/urandom >big; sha256sum big >sum' 2>~/outage; echo $? $(sha256sum -c sum)`,
+      `$S --sh 'head -c 60M /dev/urandom >big; sha256sum big >sum' 2>~/outage
+      label status echo $?; label checksum sha256sum -c sum`,
     );
     await sudo(
       'laptop',
@@ -108,6 +139,6 @@ describe('dsh --sync', { tags: syncTags }, () => {
     await pod.cut();
     await sudo('laptop', "until grep -q 'connection lost' ~anna/outage; do sleep 0.1; done");
     await pod.mend();
-    expect((await result).stdout).toBe('0 big: OK');
+    expect(parseLabels((await result).stdout)).toEqual({ status: '0', checksum: 'big: OK' });
   });
 });

@@ -1,6 +1,7 @@
 /** Tests that a `dsh --sync` command keeps running while the laptop sleeps. */
 import { describe, expect, test } from 'vitest';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 /** Prints 4 MB, which is about an hour of a progress bar. */
 const PRINT = 'seq -f %099g 40000';
@@ -28,11 +29,11 @@ describe('while the laptop sleeps', { tags: [...syncTags, 'nftables'] }, () => {
 
   test('a detached job finishes, and its log is complete', async () => {
     const { stdout, stderr } = await runOvernight(
-      `job=$($S --detach sh train.sh); dshctl wait $job; echo status $?; cat model
-      dshctl logs $job | grep -v dsh: | cmp - <(${PRINT}) && echo complete`,
+      `job=$($S --detach sh train.sh); dshctl wait $job; label status echo $?; label model cat model
+      label log; dshctl logs $job | grep -v dsh: | cmp - <(${PRINT}) && echo complete`,
       waitFor('test -e /tmp/trained'),
     );
-    expect(stdout, stderr).toBe('status 0 saved complete');
+    expect(parseLabels(stdout), stderr).toEqual({ status: '0', model: 'saved', log: 'complete' });
   });
 
   test('so does a command on a terminal', async () => {
@@ -46,11 +47,11 @@ describe('while the laptop sleeps', { tags: [...syncTags, 'nftables'] }, () => {
 
   test('a job that times out keeps its log', async () => {
     const { stdout, stderr } = await runOvernight(
-      `job=$($S --detach --timeout 20 --sh 'echo $$ >/tmp/pid; . ./train.sh; exec sleep 1000'); dshctl wait $job; echo status $?
-      dshctl logs $job | grep -v dsh: | cmp - <(${PRINT}) && echo complete`,
+      `job=$($S --detach --timeout 20 --sh 'echo $$ >/tmp/pid; . ./train.sh; exec sleep 1000'); dshctl wait $job; label status echo $?
+      label log; dshctl logs $job | grep -v dsh: | cmp - <(${PRINT}) && echo complete`,
       `${waitFor('test -e /tmp/trained')}; ${waitFor('! kill -0 $(cat /tmp/pid) 2>&-')}`,
     );
-    expect(stdout, stderr).toBe('status 124 complete');
+    expect(parseLabels(stdout), stderr).toEqual({ status: '124', log: 'complete' });
   });
 
   test('a command waits rather than fill the disk, and dsh says for how long', async () => {

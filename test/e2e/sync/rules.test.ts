@@ -4,6 +4,7 @@ import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 import { environment, refusals } from './rules/commands.ts';
 import { cleaning, fileSet } from './rules/files.ts';
 import { concurrency, safety, sequences } from './rules/safety.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 describe('dsh --sync', { tags: syncTags }, () => {
   const { run } = useSyncHosts();
@@ -19,7 +20,8 @@ describe('dsh --sync', { tags: syncTags }, () => {
   ] as const)('%s', ([, cases]) => {
     test.for(cases)('%s', async ([, script, stdout, stderr = /^/]) => {
       const result = await run(script);
-      expect(result.stdout, result.stderr).toBe(stdout);
+      const actual = typeof stdout === 'string' ? result.stdout : parseLabels(result.stdout);
+      expect(actual, result.stderr).toEqual(stdout);
       expect(result.stderr).toMatch(stderr);
     });
   });

@@ -5,6 +5,7 @@ import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { cloneCondaEnvironment } from '../../../tools/provision/conda-environments.mjs';
 import { readDocSection } from '../../fixtures/doc-section.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 describe('the reference project on a container', {
   tags: [...syncTags, 'conda:pytorch'],
@@ -39,11 +40,12 @@ describe('the reference project on a container', {
 
     const lastStep = savedStep + 10;
     const resumed = await run(`${project} sed -i 's/resumed at/continued from/' train.py
-      $S ./run.sh --steps ${lastStep} | grep -e continued -e saved; ${fetch}
-      git status -s --ignored | grep '!!'`);
-    expect(resumed.stdout, resumed.stderr).toBe(
-      `continued from step ${savedStep} saved at step ${lastStep} !! checkpoints/`,
-    );
+      label log; $S ./run.sh --steps ${lastStep} | grep -e continued -e saved; ${fetch}
+      label ignored; git status -s --ignored | grep '!!'`);
+    expect(parseLabels(resumed.stdout), resumed.stderr).toEqual({
+      log: `continued from step ${savedStep} saved at step ${lastStep}`,
+      ignored: '!! checkpoints/',
+    });
 
     await sudo('laptop', `cp ~anna/training/checkpoints/baseline.pt ${shared}`);
     const inspect = `import torch; print(torch.load('${shared}/baseline.pt')['step'])`;

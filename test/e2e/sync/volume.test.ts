@@ -3,6 +3,7 @@ import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { buildRestartScript } from '../../../tools/lab/restricted-hosts.ts';
 import { readDocSection } from '../../fixtures/doc-section.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 const TRAIN = `import os, shutil, time
 while not os.path.exists('/tmp/asleep'): time.sleep(0.1)
@@ -67,8 +68,13 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
     await check(`cd ~/app; ssh pod 'echo export XDG_DATA_HOME=/workspace/ >>.bashrc'
       $S --sh 'mkdir build; echo 9000 >build/last'`);
     await restart();
-    const { stdout, stderr } = await check('$S pwd; cd ~/app; $S cat build/last');
-    expect(stdout).toMatch(/^\/workspace\/dsh-workspaces\/\S+ 9000$/);
+    const { stdout, stderr } = await check(
+      'label newWorkspace $S pwd; cd ~/app; label kept $S cat build/last',
+    );
+    expect(parseLabels(stdout)).toEqual({
+      newWorkspace: expect.stringMatching(/^\/workspace\/dsh-workspaces\/\S+$/),
+      kept: '9000',
+    });
     expect(stderr).not.toContain('XDG_DATA_HOME');
 
     await sudo('pod', 'mv /workspace /tmp/unmounted');
@@ -80,9 +86,12 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
 
   test('is named each time until an older workspace has moved', async () => {
     await check(`cd ~/app; $S true; ssh pod 'echo export XDG_DATA_HOME=/workspace >>.bashrc'`);
-    const { stdout, stderr } = await check(`cd ~/app; $S pwd; $S true 2>~/notice
-      eval "$(grep -oP '(?<=to move it, run ).*(?=, and)' ~/notice)" >&2; $S pwd`);
-    expect(stdout).toMatch(/^\/root\/\.local\/share\/\S+ \/workspace\/\S+$/);
+    const { stdout, stderr } = await check(`cd ~/app; label before $S pwd; $S true 2>~/notice
+      eval "$(grep -oP '(?<=to move it, run ).*(?=, and)' ~/notice)" >&2; label after $S pwd`);
+    expect(parseLabels(stdout)).toEqual({
+      before: expect.stringMatching(/^\/root\/\.local\/share\/\S+$/),
+      after: expect.stringMatching(/^\/workspace\/\S+$/),
+    });
     expect(stderr.match(/the workspace stays in/g)).toHaveLength(1);
   });
 });

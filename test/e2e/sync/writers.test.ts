@@ -1,6 +1,7 @@
 /** Tests `dsh --sync` while another command writes to the workspace through a bind mount. */
 import { describe, expect, test } from 'vitest';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 /** Both programs pause with a partial `m`, and complete it after a line of input. */
 const DESCRIPTOR_WRITER = 'exec 3>/mnt/m; printf part >&3; echo; read x; printf END >&3';
@@ -20,8 +21,13 @@ describe('dsh --sync', { tags: [...syncTags, 'fdinfo-inodes'] }, () => {
     const { stdout, stderr } = await run(`S='dsh --sync -H server'
       mkdir d; echo intact | tee m >d/m; echo '${program}' >writer
       coproc { exec $S unshare -Urm sh -c 'mount --bind . /mnt; echo new >d/m; exec ${interpreter} writer'; }
-      pid=$!; read <&"$COPROC"; $S true; cat m d/m; finish; cat m`);
-    expect(stdout, stderr).toBe('intact new 0 partEND');
+      pid=$!; read <&"$COPROC"; $S true; label during cat m; label otherFile cat d/m; label status finish; label after cat m`);
+    expect(parseLabels(stdout), stderr).toEqual({
+      during: 'intact',
+      otherFile: 'new',
+      status: '0',
+      after: 'partEND',
+    });
     expect(stderr).toContain('kept the local copy of m, which is being written on server');
   });
 });

@@ -7,6 +7,7 @@ import { type Entry, listTree } from '../../../src/project/listing.ts';
 import { checkSizeLimit } from '../../../src/project/size-limit.ts';
 import { moveToTrash } from '../../../src/project/trash.ts';
 import { selectSendable } from '../../../src/project/tree.ts';
+import { LABEL_FUNCTION, parseLabels } from '../../fixtures/labels.ts';
 import { preloadAddon } from '../../fixtures/addon.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
@@ -47,10 +48,9 @@ test('a trash on another filesystem keeps contents, times and links', { tags: ['
   const trash = mkdtempSync('/dev/shm/dsh-test-');
   onTestFinished(() => rmSync(trash, { recursive: true }));
   for (const name of ['l', 'a']) moveToTrash(root, name, trash);
-  expect([shell('ls', root), shell('cat l; readlink l; stat -c %Y a', trash)]).toEqual([
-    '',
-    '1\na\n1000',
-  ]);
+  expect(shell('ls', root)).toBe('');
+  const script = `${LABEL_FUNCTION} label content cat l; label link readlink l; label time stat -c %Y a`;
+  expect(parseLabels(shell(script, trash))).toEqual({ content: '1', link: 'a', time: '1000' });
 });
 
 test.each([1_700_000_000_123_456_000n, 1_700_000_000_123_457_000n, 1_700_000_000_123_456_789n, 5n])(

@@ -158,9 +158,9 @@ test('a rejected change is found again only once the remote file changes', () =>
 });
 
 test.each([
-  ['cancel', { type: 'cancel' }, [1, 1, 0]],
-  ['agree', { type: 'agree', state: { digest: '2' } }, [1, 0, 0]],
-  ['forget', { type: 'forget' }, [0, 0, 0]],
+  ['cancel', { type: 'cancel' }, { common: 1, rejected: 1, pending: 0 }],
+  ['agree', { type: 'agree', state: { digest: '2' } }, { common: 1, rejected: 0, pending: 0 }],
+  ['forget', { type: 'forget' }, { common: 0, rejected: 0, pending: 0 }],
 ] as const)('%s after a rejection and a pending copy', (_, update, sizes) => {
   const { common, rejected, pending } = updateBase(parseBase(), [
     { type: 'agree', name: 'a', state: { digest: '1' } },
@@ -168,5 +168,5 @@ test.each([
     { type: 'begin', name: 'a', copy: { receiver: 'remote', digest: '2' } },
     { ...update, name: 'a' },
   ]);
-  expect([common.size, rejected.size, pending.size]).toEqual(sizes);
+  expect({ common: common.size, rejected: rejected.size, pending: pending.size }).toEqual(sizes);
 });

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { ShellSession } from '../../../src/sync/shell-session.ts';
 import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
 
 const options = { tags: ['slow', 'rsync'] };
 
@@ -54,26 +55,26 @@ describe('a result never widens the set', options, () => {
   test('and the refused rules are kept, while the other results arrive', async () => {
     const sync = createProject();
     await sync.run('echo other >.gitignore; echo 1 >result');
-    expect(sync.shell(`cat .gitignore result ${sync.state}/conflicts/*/.gitignore`)).toBe(
-      '.env\n1\nother',
-    );
+    const local = sync.shell(`label rules cat .gitignore; label result cat result
+      label conflict cat ${sync.state}/conflicts/*/.gitignore`);
+    expect(parseLabels(local)).toEqual({ rules: '.env', result: '1', conflict: 'other' });
     expect(await sync.run('cat .gitignore')).toBe('.env');
   });
 
   test('but it may add rules, or remove a directory with its rules', async () => {
     const sync = createProject('rm d/key');
     await sync.run('echo more >>.gitignore; mv d e');
-    expect([sync.shell('cat .gitignore */.gitignore | xargs'), sync.failures]).toEqual([
-      '.env more key',
-      [],
-    ]);
+    const rules = sync.shell('label top cat .gitignore; label moved cat */.gitignore');
+    expect(parseLabels(rules)).toEqual({ top: '.env\nmore', moved: 'key' });
+    expect(sync.failures).toEqual([]);
   });
 
   test('and may change the rules in an included directory, unless only they ignore it', async () => {
     const sync = createProject('mkdir out; echo /out/ >>.gitignore; echo "*" >d/.gitignore');
     await sync.run('echo "!a" | tee out/.gitignore >d/.gitignore', { includedPaths: ['out', 'd'] });
     expect(sync.failures).toEqual([expect.stringMatching(/^refused to install d\/\.gitignore:/)]);
-    expect(sync.shell('cat out/.gitignore d/.gitignore')).toBe('!a\n*');
+    const rules = sync.shell('label out cat out/.gitignore; label d cat d/.gitignore');
+    expect(parseLabels(rules)).toEqual({ out: '!a', d: '*' });
   });
 
   test('through a link that another command installs after the selection', async () => {
@@ -137,9 +138,11 @@ test('a listing that leads through a link is not believed', options, async () =>
   const sync = createProject('mkdir -p e/s; echo 1 >e/s/a; git add e');
   await sync.run('mv e f; ln -s f e');
   expect(sync.failures).toEqual([]);
-  expect(sync.shell('readlink e; cat f/s/a')).toBe('f\n1');
+  const local = sync.shell('label link readlink e; label moved cat f/s/a');
+  expect(parseLabels(local)).toEqual({ link: 'f', moved: '1' });
   sync.shell('rm e; mkdir -p e/s; echo 2 >e/s/a');
-  expect(await sync.run('cat e/s/a f/s/a | xargs')).toBe('2 1');
+  const remote = await sync.run('label recreated cat e/s/a; label moved cat f/s/a');
+  expect(parseLabels(remote)).toEqual({ recreated: '2', moved: '1' });
 });
 
 describe('the limits count what arrives', options, () => {

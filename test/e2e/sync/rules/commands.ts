@@ -1,6 +1,7 @@
 /** The cases about how `dsh --sync` runs a command, or refuses to. */
 import { readFileSync } from 'node:fs';
 import { projectDirectory } from '../../../../tools/lab/project-paths.ts';
+import { LABEL_FUNCTION } from '../../../fixtures/labels.ts';
 import type { SyncCase } from '../../../fixtures/sync-hosts.ts';
 
 const manual = readFileSync(`${projectDirectory}/man/dsh.1`, 'utf8');
@@ -21,14 +22,14 @@ export const environment: SyncCase[] = [
       .filter((name) => name !== 'LD_PRELOAD')
       .map((name) => `${name}=/laptop`)
       .join(' ')} PYTHONPATH=src A=b \\
-    $S --sh 'env | grep -c /laptop; echo $A $PYTHONPATH'`,
-    '0 b src',
+    $S --sh '${LABEL_FUNCTION} label softwareVariables; env | grep -c /laptop; label A echo $A; label PYTHONPATH echo $PYTHONPATH'`,
+    { softwareVariables: '0', A: 'b', PYTHONPATH: 'src' },
   ],
   [
     'no file outside the project',
     `mkdir ~/outside d; echo secret >~/outside/s; touch d/s; git add d; rm -r d; ln -s ~/outside d; ln -s ../outside/s s
-    $S --sh 'cat s d/s; readlink s'; $S --include d true; echo $?`,
-    '../outside/s 125',
+    label link $S --sh 'cat s d/s; readlink s'; $S --include d true; label includeStatus echo $?`,
+    { link: '../outside/s', includeStatus: '125' },
   ],
   [
     "no repository of the node's",
@@ -38,8 +39,8 @@ export const environment: SyncCase[] = [
   ['a terminal', `script -qec "$S -q --sh 'test -t 1 && touch tty'" /dev/null; ls tty`, 'tty'],
   [
     'the host without user namespaces',
-    `dsh --sync -H locked --sh 'sh main.sh >out; whoami'; cat out`,
-    'anna v1',
+    `label user dsh --sync -H locked --sh 'sh main.sh >out; whoami'; label result cat out`,
+    { user: 'anna', result: 'v1' },
   ],
   [
     'a stable path below XDG_DATA_HOME',
@@ -67,11 +68,15 @@ export const refusals: SyncCase[] = [
   ],
   ['--localhost', '$S --localhost=8888 true; echo $?', '125', /use ssh -L/],
   ['dsh-make', 'dsh-make --sync; echo $?', '125', /run dsh --sync make/],
-  ['no cluster', 'dsh --sync touch ran; echo $? $(ls)', '125 main.sh'],
+  [
+    'no cluster',
+    'dsh --sync touch ran; label status echo $?; label files ls',
+    { status: '125', files: 'main.sh' },
+  ],
   [
     'the local node',
-    'dsh --sync -H laptop touch ran; echo $? $(ls)',
-    '125 main.sh',
+    'dsh --sync -H laptop touch ran; label status echo $?; label files ls',
+    { status: '125', files: 'main.sh' },
     /needs a remote node/,
   ],
   ['the home directory', 'cd; $S true; echo $?', '125', /would copy all of \/home\/anna;/],

@@ -5,21 +5,22 @@ import type { SyncCase } from '../../../fixtures/sync-hosts.ts';
 export const fileSet: SyncCase[] = [
   [
     'an edit, and a result with its status and mode',
-    `$S sh main.sh; sed -i s/v1/v2/ main.sh; umask 22
-    $S --sh 'sh main.sh >out; chmod +x main.sh; exit 3'; echo $? $(cat out; stat -c %a out main.sh)`,
-    'v1 3 v2 644 755',
+    `label first $S sh main.sh; sed -i s/v1/v2/ main.sh; umask 22
+    $S --sh 'sh main.sh >out; chmod +x main.sh; exit 3'; label status echo $?; label result cat out
+    label resultMode stat -c %a out; label scriptMode stat -c %a main.sh`,
+    { first: 'v1', status: '3', result: 'v2', resultMode: '644', scriptMode: '755' },
   ],
   [
     'a subdirectory, stdin and odd names',
     String.raw`mkdir s; cd s; echo a >$'-n\n*'
-    echo b | $S tee 'x #y' >/dev/null; cat 'x #y'; $S cat -- $'-n\n*'`,
-    'b a',
+    echo b | $S tee 'x #y' >/dev/null; label fetched cat 'x #y'; label sent $S cat -- $'-n\n*'`,
+    { fetched: 'b', sent: 'a' },
   ],
   [
     'ignored files stay, and are named once',
     `mkdir results; echo local >results/mine
-    $S --sh 'ls results; echo r >results/r'; $S cat results/r; ls results`,
-    'r mine',
+    label sent $S --sh 'ls results; echo r >results/r'; label remote $S cat results/r; label localFiles ls results`,
+    { sent: '', remote: 'r', localFiles: 'mine' },
     /^.*copying.*\n.*what git ignores: results\/;.*\n.*not fetch results\/ from pod,.*; to fetch it, run: .*\n$/,
   ],
   [
@@ -43,20 +44,20 @@ export const fileSet: SyncCase[] = [
   [
     'a tracked file in an ignored directory',
     `mkdir results; echo 1 >results/kept; git add -f results
-    $S --sh 'echo 2 >>results/kept; mkdir results/d; touch results/d/x'; ls results; cat results/kept`,
-    'kept 1 2',
+    $S --sh 'echo 2 >>results/kept; mkdir results/d; touch results/d/x'; label files ls results; label kept cat results/kept`,
+    { files: 'kept', kept: '1 2' },
     /did not fetch results\/d\/ from/,
   ],
   [
     'a repository that the command creates',
-    `$S --sh 'git init -q sub; cd sub; echo o >.gitignore; touch o c'; echo $? $(ls -A sub)`,
-    '0 .gitignore c',
+    `$S --sh 'git init -q sub; cd sub; echo o >.gitignore; touch o c'; label status echo $?; label files ls -A sub`,
+    { status: '0', files: '.gitignore c' },
   ],
   [
     'a submodule',
     `git init -q sub; echo o >sub/.gitignore; mkdir sub/build; echo 1 >sub/build/c; touch sub/o
-    $S --sh 'ls sub; echo 2 >sub/build/c'; cat sub/build/c`,
-    'build 2',
+    label sent $S --sh 'ls sub; echo 2 >sub/build/c'; label result cat sub/build/c`,
+    { sent: 'build', result: '2' },
   ],
   [
     'a directory that is no repository',
@@ -66,34 +67,37 @@ export const fileSet: SyncCase[] = [
   ['a local deletion', `mkdir -p d/e; touch d/e/f; $S touch out; rm -r d out; $S ls`, 'main.sh'],
   [
     'a file that becomes a directory',
-    `touch out; $S true; rm out; mkdir -p out/d/e; echo c >out/c; $S cat out/c
-    rm -r out; echo d >out; $S cat out`,
-    'c d',
+    `touch out; $S true; rm out; mkdir -p out/d/e; echo c >out/c; label asDirectory $S cat out/c
+    rm -r out; echo d >out; label asFile $S cat out`,
+    { asDirectory: 'c', asFile: 'd' },
   ],
   [
     'leaving the set is no deletion',
     `$S --sh 'mkdir ck; echo 1 >ck/a; echo 2 >b'; printf 'ck\\nb\\n' >>.gitignore
-    rm -r ck; $S cat ck/a b; $S cat ck/a b; ls`,
-    '1 2 1 2 b main.sh',
+    rm -r ck; label remote $S cat ck/a b; label remoteAgain $S cat ck/a b; label localFiles ls`,
+    { remote: '1 2', remoteAgain: '1 2', localFiles: 'b main.sh' },
   ],
   [
     'protected files go neither way',
-    `echo a >krb5cc_a; $S --sh 'ls; echo b >krb5cc_b; echo c >out'; echo $? $(ls; cat $(conflicts)/*)`,
-    'main.sh 1 krb5cc_a main.sh out b',
+    `echo a >krb5cc_a; label sent $S --sh 'ls; echo b >krb5cc_b; echo c >out'; label status echo $?
+    label localFiles ls; label conflicts cat $(conflicts)/*`,
+    { sent: 'main.sh', status: '1', localFiles: 'krb5cc_a main.sh out', conflicts: 'b' },
     /skipped .*krb5cc_a, which is protected/,
   ],
   [
     'the size limit applies both ways',
-    `export DSH_SNAPSHOT_LIMIT=1M; head -c 2M /dev/zero >big; $S true; echo $?; rm big
-    $S --sh 'head -c 2M /dev/zero >big'; echo $? $(ls); echo big >>.gitignore; $S ls big`,
-    '125 1 main.sh big',
+    `export DSH_SNAPSHOT_LIMIT=1M; head -c 2M /dev/zero >big; $S true; label sendStatus echo $?; rm big
+    $S --sh 'head -c 2M /dev/zero >big'; label fetchStatus echo $?; label localFiles ls
+    echo big >>.gitignore; label remoteFile $S ls big`,
+    { sendStatus: '125', fetchStatus: '1', localFiles: 'main.sh', remoteFile: 'big' },
     /project has 2MiB[^]*output has 2MiB/,
   ],
   [
     'a rename in a submodule, and of a file that is tracked although ignored',
     `git init -q sub; mkdir sub/build results; touch sub/build/old results/old; git add -f results
-    $S true; mv sub/build/{old,new}; git mv results/{old,new}; $S --sh 'ls sub/build results; touch sub/build/made'; ls sub/build`,
-    'results: new sub/build: new made new',
+    $S true; mv sub/build/{old,new}; git mv results/{old,new}
+    label remoteFiles $S --sh 'ls sub/build results; touch sub/build/made'; label localFiles ls sub/build`,
+    { remoteFiles: 'results: new sub/build: new', localFiles: 'made new' },
   ],
   [
     'a package whose bytecode is on the node',
@@ -104,8 +108,8 @@ export const fileSet: SyncCase[] = [
   [
     'a directory that is read-only or unreadable on the node',
     `mkdir d e; echo 1 | tee d/f >e/f; S='dsh --sync -H locked'; $S --sh 'chmod a-w d; touch e/g'
-    echo 2 >d/f; $S cat d/f; $S chmod 0 e; echo $?; $S chmod 700 e; ls e`,
-    '2 1 f g',
+    echo 2 >d/f; label sent $S cat d/f; $S chmod 0 e; label unreadableStatus echo $?; $S chmod 700 e; label files ls e`,
+    { sent: '2', unreadableStatus: '1', files: 'f g' },
   ],
 ];
 
@@ -113,33 +117,34 @@ export const fileSet: SyncCase[] = [
 export const cleaning: SyncCase[] = [
   [
     'deletes a workspace that has nothing of its own',
-    `$S touch out; echo edited >main.sh; dshctl clean pod:. >&2; echo $?; on_pod pwd; $S ls`,
-    '0 main.sh out',
+    `$S touch out; echo edited >main.sh; dshctl clean pod:. >&2; label status echo $?
+    label workspace on_pod pwd; label sentAgain $S ls`,
+    { status: '0', workspace: '', sentAgain: 'main.sh out' },
   ],
   [
     'needs --force for an ignored file',
-    `$S --sh 'mkdir results; touch results/r'; dshctl clean pod:.; echo $?; on_pod 'ls results'
-    dshctl clean --force pod:. >&2; on_pod pwd`,
-    '1 r',
+    `$S --sh 'mkdir results; touch results/r'; dshctl clean pod:.; label status echo $?; label kept on_pod 'ls results'
+    dshctl clean --force pod:. >&2; label workspace on_pod pwd`,
+    { status: '1', kept: 'r', workspace: '' },
     /only the node has results\/r;/,
   ],
   [
     'needs --force for an unfetched change, or if the project is gone',
-    `$S true; on_pod 'echo "echo v2" >main.sh'; dshctl clean pod:.; echo $?
-    $S true; rm main.sh; dshctl clean pod:.; echo $?`,
-    '1 1',
+    `$S true; on_pod 'echo "echo v2" >main.sh'; dshctl clean pod:.; label unfetchedStatus echo $?
+    $S true; rm main.sh; dshctl clean pod:.; label goneStatus echo $?`,
+    { unfetchedStatus: '1', goneStatus: '1' },
   ],
   [
     'compares the contents of a file that has not been fetched',
-    `$S --sh 'mkdir results; echo 1 >results/r'; mkdir results; echo 2 >results/r; dshctl clean pod:.; echo $?
-    echo 1 >results/r; dshctl clean pod:. >&2; echo $?`,
-    '1 0',
+    `$S --sh 'mkdir results; echo 1 >results/r'; mkdir results; echo 2 >results/r; dshctl clean pod:.; label differentStatus echo $?
+    echo 1 >results/r; dshctl clean pod:. >&2; label sameStatus echo $?`,
+    { differentStatus: '1', sameStatus: '0' },
   ],
   [
     "needs --force for the node's trash",
     `$S --include results --sh 'mkdir results; touch results/a results/r'; rm results/r; $S true
-    dshctl clean pod:.; echo $?; dshctl clean --force pod:. >&2; echo $?`,
-    '1 0',
+    dshctl clean pod:.; label status echo $?; dshctl clean --force pod:. >&2; label forcedStatus echo $?`,
+    { status: '1', forcedStatus: '0' },
     /only the node has the files in \/root\/\S+\/trash;/,
   ],
   [
@@ -152,19 +157,19 @@ export const cleaning: SyncCase[] = [
   ],
   [
     'never deletes one that is in use',
-    `start :; dshctl clean --force pod:.; echo $?; finish`,
-    '1 0',
+    `start :; dshctl clean --force pod:.; label cleanStatus echo $?; label commandStatus finish`,
+    { cleanStatus: '1', commandStatus: '0' },
     /a command is using it/,
   ],
   [
     'keeps and names it otherwise',
-    `$S true; dshctl clean --force | grep -c "kept the workspace for $PWD; .*dshctl clean 'pod:/root/"; on_pod ls`,
-    '1 main.sh',
+    `$S true; label notices; dshctl clean --force | grep -c "kept the workspace for $PWD; .*dshctl clean 'pod:/root/"; label kept on_pod ls`,
+    { notices: '1', kept: 'main.sh' },
   ],
   [
     'and so does uninstall',
-    `$S true; dshctl uninstall | grep -c "kept the workspace for $PWD in pod:/root/"; on_pod ls
-    find ~/.local/state -name listings; on_pod 'find ../.. -name "listing.*"'`,
-    '1 main.sh',
+    `$S true; label notices; dshctl uninstall | grep -c "kept the workspace for $PWD in pod:/root/"; label kept on_pod ls
+    label localListings find ~/.local/state -name listings; label remoteListings on_pod 'find ../.. -name "listing.*"'`,
+    { notices: '1', kept: 'main.sh', localListings: '', remoteListings: '' },
   ],
 ];

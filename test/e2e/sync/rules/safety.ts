@@ -7,80 +7,95 @@ const MAKEFILE = String.raw`printf 'build/o: i\n\t@mkdir -p build; cp i build/o\
 export const safety: SyncCase[] = [
   [
     'an edit during the command',
-    `echo old >e; start 'cp e o'; echo new >e; finish; cat e; $S cat e`,
-    '0 new new',
+    `echo old >e; start 'cp e o'; echo new >e; label status finish; label local cat e; label remote $S cat e`,
+    { status: '0', local: 'new', remote: 'new' },
     /you changed e after the command started.*; touch/,
   ],
   [
     'a conflict sets all results aside',
-    `echo old | tee e >f; start 'echo theirs | tee e f >g'; echo mine >e; finish
-    cat e f; ls g; cat $(conflicts)/{e,f,g}; $S cat e f; $S ls`,
-    '1 mine old theirs theirs theirs mine old e f main.sh',
+    `echo old | tee e >f; start 'echo theirs | tee e f >g'; echo mine >e; label status finish
+    label local cat e f; label newFile ls g; label conflicts cat $(conflicts)/{e,f,g}
+    label remote $S cat e f; label remoteFiles $S ls`,
+    {
+      status: '1',
+      local: 'mine old',
+      newFile: '',
+      conflicts: 'theirs theirs theirs',
+      remote: 'mine old',
+      remoteFiles: 'e f main.sh',
+    },
     /results from pod are in \/home\/anna\/\.local\/state\/dsh\/conflicts\/project.*conflict in e\n/,
   ],
   [
     'files without a common version conflict',
     `$S --sh 'mkdir results; echo theirs >results/r'; mkdir results; echo mine >results/r
-    $S --include results echo ran; echo $? $(cat results/r $(conflicts)/results/r); $S --include results cat results/r`,
-    '125 mine theirs mine',
+    $S --include results echo ran; label status echo $?; label local cat results/r
+    label conflict cat $(conflicts)/results/r; label remote $S --include results cat results/r`,
+    { status: '125', local: 'mine', conflict: 'theirs', remote: 'mine' },
   ],
   [
     'a removed file moves to the trash, whoever has created it',
-    `echo s >source; $S --sh 'echo j >journal'; $S rm journal source 2>~/notice; ls
-    dshctl clean --force pod:. >&2; cd $(grep -oP '(?<=the trash at )\\S+(?= \\(4B)' ~/notice); cat journal source`,
-    'main.sh j s',
+    `echo s >source; $S --sh 'echo j >journal'; $S rm journal source 2>~/notice; label files ls
+    dshctl clean --force pod:. >&2; cd $(grep -oP '(?<=the trash at )\\S+(?= \\(4B)' ~/notice); label trash cat journal source`,
+    { files: 'main.sh', trash: 'j s' },
   ],
   ...['rm -r ../../*', 'rm -r $PWD', 'rm -r *'].map(
     (wipe): SyncCase => [
       `a workspace that ${wipe} has wiped`,
-      `$S --sh 'echo r >out'; on_pod '${wipe}'; $S cat out main.sh; ls`,
-      'r echo v1 main.sh out',
+      `$S --sh 'echo r >out'; on_pod '${wipe}'; label remote $S cat out main.sh; label localFiles ls`,
+      { remote: 'r echo v1', localFiles: 'main.sh out' },
     ],
   ),
   [
     'a name that rsync cannot fetch',
-    String.raw`echo old >a; $S --sh 'echo new | tee a >"a\[1]"'; echo $?; cat a; $S true; echo $?`,
-    '1 new 0',
+    String.raw`echo old >a; $S --sh 'echo new | tee a >"a\[1]"'; label status echo $?
+    label result cat a; $S true; label nextStatus echo $?`,
+    { status: '1', result: 'new', nextStatus: '0' },
     /skipped a\\\[1\]: rsync cannot fetch that name/,
   ],
   [
     'a path beyond PATH_MAX',
     `$S bash -c 'echo ok >a; for i in {1..25}; do d=$(printf %0200d 0); mkdir $d; cd $d; touch f; done'
-    echo $?; cat a; $S true; echo $?`,
-    '1 ok 0',
+    label status echo $?; label result cat a; $S true; label nextStatus echo $?`,
+    { status: '1', result: 'ok', nextStatus: '0' },
     /rsync cannot fetch that name/,
   ],
   [
     'a workspace that is restored from a backup',
     `$S true; on_pod 'cp -a ../.. /tmp/backup'; echo 'echo v2' >main.sh; $S true
-    on_pod 'cp -a /tmp/backup/* ../..; rm -r /tmp/backup'; $S true; echo $?; $S sh main.sh`,
-    '125 v2',
+    on_pod 'cp -a /tmp/backup/* ../..; rm -r /tmp/backup'; $S true; label status echo $?; label remote $S sh main.sh`,
+    { status: '125', remote: 'v2' },
   ],
   [
     'Ctrl-C',
-    `set -m; start 'trap "echo saved >ck; exit 1" INT'; kill -INT $pid; wait $pid; echo $? $(cat ck)`,
-    '1 saved',
+    `set -m; start 'trap "echo saved >ck; exit 1" INT'; kill -INT $pid; wait $pid; label status echo $?; label checkpoint cat ck`,
+    { status: '1', checkpoint: 'saved' },
   ],
   [
     'a signal that kills the command while its output is stalled',
     `mkfifo ~/stalled; exec 5<>~/stalled; rm ~/stalled
     $S --sh 'echo saved >ck; exec yes' >&5 5>&- & until on_pod 'grep -q "^State.*S" /proc/$(pidof yes)/status' 2>&-; do :; done
-    kill $!; wait $!; echo $? $(cat ck)`,
-    '143 saved',
+    kill $!; wait $!; label status echo $?; label checkpoint cat ck`,
+    { status: '143', checkpoint: 'saved' },
   ],
   [
     'a copying process that has died',
     `$S true; pid=$(grep -ls 'dist/sync[.]cjs' /proc/[0-9]*/cmdline | cut -d/ -f3); kill -9 $pid; while kill -0 $pid 2>&-; do :; done
-    $S touch out; echo $? $(ls)`,
-    '0 main.sh out',
+    $S touch out; label status echo $?; label files ls`,
+    { status: '0', files: 'main.sh out' },
   ],
-  ['a timeout', `$S --timeout 1 --sh 'echo t >t; sleep 60'; echo $? $(cat t)`, '124 t'],
+  [
+    'a timeout',
+    `$S --timeout 1 --sh 'echo t >t; sleep 60'; label status echo $?; label result cat t`,
+    { status: '124', result: 't' },
+  ],
   ['a killed client', `start 'echo late >k'; kill -9 $pid; $S true; cat k`, 'late'],
   [
     'links and .git',
     `$S --sh 'mkdir -p .git/hooks; touch .git/hooks/pre-commit; ln -s /home/anna/.ssh l; ln -s $PWD/main.sh m'
-    echo $? $(ls .git/hooks/pre-commit l; readlink m); $S true 2>&1; echo $?`,
-    '0 main.sh 0',
+    label status echo $?; label planted ls .git/hooks/pre-commit l; label link readlink m
+    label nextOutput $S true 2>&1; label nextStatus echo $?`,
+    { status: '0', planted: '', link: 'main.sh', nextOutput: '', nextStatus: '0' },
   ],
   [
     'make on the node sees an old edit',
@@ -94,25 +109,26 @@ export const safety: SyncCase[] = [
   ],
   [
     'files keep their order in time',
-    `$S true; touch -d -2hour z; touch -d -1hour a; $S --sh 'ls -t a z; touch -d -2hour y; touch -d -1hour b'; ls -t b y`,
-    'a z b y',
+    `$S true; touch -d -2hour z; touch -d -1hour a
+    label sent $S --sh 'ls -t a z; touch -d -2hour y; touch -d -1hour b'; label fetched ls -t b y`,
+    { sent: 'a z', fetched: 'b y' },
   ],
   [
     'an included path that is deleted locally',
-    `$S --include results --sh 'mkdir results; echo 1 >results/r'; git clean -qfdX; $S ls results; ls
-    $S --include results true; cat results/r; $S true 2>&1`,
-    'r main.sh 1',
+    `$S --include results --sh 'mkdir results; echo 1 >results/r'; git clean -qfdX; label remoteFiles $S ls results; label localFiles ls
+    $S --include results true; label fetchedAgain cat results/r; label nextOutput $S true 2>&1`,
+    { remoteFiles: 'r', localFiles: 'main.sh', fetchedAgain: '1', nextOutput: '' },
     /results is no longer included[^]*restoring deleted files.*results\/r/,
   ],
   [
     'a file that is deleted during a conflict',
-    `echo 1 >f; start 'echo 2 >f'; rm f; finish; $S ls; cat $(conflicts)/f`,
-    '1 main.sh 2',
+    `echo 1 >f; start 'echo 2 >f'; rm f; label status finish; label remoteFiles $S ls; label conflict cat $(conflicts)/f`,
+    { status: '1', remoteFiles: 'main.sh', conflict: '2' },
   ],
   [
     'a link that takes the place of a directory',
-    `mkdir d; touch d/f; $S --sh 'rm -r d; ln -s /usr d; ln -s d/../x l'; $S readlink d; ls`,
-    '/usr d main.sh',
+    `mkdir d; touch d/f; $S --sh 'rm -r d; ln -s /usr d; ln -s d/../x l'; label remoteLink $S readlink d; label localFiles ls`,
+    { remoteLink: '/usr', localFiles: 'd main.sh' },
     /changed or removed d\/f on pod,/,
   ],
 ];
@@ -135,41 +151,48 @@ export const sequences: SyncCase[] = [
   [
     'make after a conflict in another file',
     `${OUTPUT_RULES}; echo v1 >src; $S make; echo v2 >src; start 'make; echo theirs >notes'
-    echo mine >notes; finish; $S make; $S cat out`,
-    '1 v2',
+    echo mine >notes; label status finish; $S make; label remote $S cat out`,
+    { status: '1', remote: 'v2' },
   ],
   [
     'a killed run that is resumed on another node keeps its SQLite rows',
-    `echo '${STUDY}' >study.py; $S python3 study.py 10 killed; ls study.db-wal
-    dsh --sync -H locked python3 study.py 90; python3 study.py 0; $S python3 study.py 0`,
-    '10 study.db-wal 100 100 100',
+    `echo '${STUDY}' >study.py; label killedRows $S python3 study.py 10 killed; label journal ls study.db-wal
+    label resumedRows dsh --sync -H locked python3 study.py 90
+    label localRows python3 study.py 0; label firstNodeRows $S python3 study.py 0`,
+    {
+      killedRows: '10',
+      journal: 'study.db-wal',
+      resumedRows: '100',
+      localRows: '100',
+      firstNodeRows: '100',
+    },
   ],
   [
     'a forgotten --include still sends data, and fetches checkpoints',
     `mkdir build; echo old >build/data; $S --include build --include results --sh 'mkdir results; echo 100 >results/last'
-    $S true; echo new >build/data; $S --sh 'cat build/data; echo 9000 >results/last'; cat results/last`,
-    'new 9000',
+    $S true; echo new >build/data; label sent $S --sh 'cat build/data; echo 9000 >results/last'; label fetched cat results/last`,
+    { sent: 'new', fetched: '9000' },
   ],
   [
     'the named command ends an inclusion',
-    `$S --include results --sh 'mkdir results; echo 1 >results/r' 2>~/notice; dshctl uninclude | grep -c $PWD
-    eval "$(grep -o 'dshctl uninclude .*' ~/notice)" >&2; $S --sh 'echo 2 >results/r'; cat results/r
-    dshctl uninclude results; echo $?`,
-    '1 1 1',
+    `$S --include results --sh 'mkdir results; echo 1 >results/r' 2>~/notice; label listed; dshctl uninclude | grep -c $PWD
+    eval "$(grep -o 'dshctl uninclude .*' ~/notice)" >&2; $S --sh 'echo 2 >results/r'; label local cat results/r
+    dshctl uninclude results; label repeatedStatus echo $?`,
+    { listed: '1', local: '1', repeatedStatus: '1' },
     /results is no longer included\n.*did not fetch results\/ from pod,.*\n.*results is not included/,
   ],
   [
     'the named command continues from the real run instead of a local trial',
     `mkdir results; echo 5 >results/last; $S --sh 'echo 9000 >results/last'; $S --include results true 2>~/notice
-    eval "$(grep -o 'dshctl accept .*' ~/notice)" >&2; echo $?; $S cat results/last
-    cat ~/.local/state/dsh/trash/$(basename $PWD)-*/results/last; dshctl accept .; echo $?`,
-    '0 9000 5 1',
+    eval "$(grep -o 'dshctl accept .*' ~/notice)" >&2; label status echo $?; label remote $S cat results/last
+    label trash cat ~/.local/state/dsh/trash/$(basename $PWD)-*/results/last; dshctl accept .; label repeatedStatus echo $?`,
+    { status: '0', remote: '9000', trash: '5', repeatedStatus: '1' },
   ],
   [
     'without that, the next command names the real run',
     `mkdir results; echo 5 >results/last; $S --sh 'echo 9000 >results/last'; $S --include results true
-    $S cat results/last 2>~/notice; cat $(grep -oP '(?<=results are in )[^;]+' ~/notice)/results/last`,
-    '5 9000',
+    label remote $S cat results/last 2>~/notice; label conflict cat $(grep -oP '(?<=results are in )[^;]+' ~/notice)/results/last`,
+    { remote: '5', conflict: '9000' },
   ],
   [
     'a command on another node names the results of an interrupted one, once, even with -q',
@@ -181,15 +204,15 @@ export const sequences: SyncCase[] = [
   [
     'an included checkpoint beyond the size limit',
     `export DSH_SNAPSHOT_LIMIT=1M; $S --include results --sh 'mkdir results; head -c 2M /dev/zero >results/m'
-    $S true; echo $? $(wc -c <results/m)`,
-    '0 2097152',
+    $S true; label status echo $?; label size wc -c <results/m`,
+    { status: '0', size: '2097152' },
   ],
   [
     'paths into the project, also through a link',
     `ln -s $PWD $PWD.link; REAL=$PWD; cd $PWD.link
     OUT=$REAL/b $S sh -c 'mkdir \${0#*=}; touch \${0#*=}/a $OUT' --out=$PWD/runs
-    ls runs/a b; $S echo $REAL-2 | grep -c ^$REAL-2$`,
-    'b runs/a 1',
+    label files ls runs/a b; label unchangedSiblingPaths; $S echo $REAL-2 | grep -c ^$REAL-2$`,
+    { files: 'b runs/a', unchangedSiblingPaths: '1' },
   ],
   [
     "a file that gets dsh's own output",
@@ -208,20 +231,27 @@ export const concurrency: SyncCase[] = [
   [
     'do not disturb a file that is being written',
     `echo 0 >log; start 'exec 3>>log; echo 1 >&3; rm main.sh' 'echo 2 >&3'
-    $S ls; cat log; finish; cat log`,
-    'log 0 1 0 0 1 2',
+    label remoteFiles $S ls; label during cat log; label status finish; label after cat log`,
+    { remoteFiles: 'log', during: '0 1', status: '0', after: '0 1 2' },
   ],
   [
     'do not replace an intact copy with it',
-    `echo intact >m; start 'exec 3>m; echo part >&3' 'echo rest >&3'; $S true; echo $?; cat m; finish; cat m`,
-    '0 intact 0 part rest',
+    `echo intact >m; start 'exec 3>m; echo part >&3' 'echo rest >&3'; $S true; label status echo $?
+    label during cat m; label writerStatus finish; label after cat m`,
+    { status: '0', during: 'intact', writerStatus: '0', after: 'part rest' },
     /kept the local copy of m, which is being written on pod/,
   ],
   [
     'do not remove the journal of such a copy',
     `$S --sh 'echo old | tee db >db-wal'; start 'exec 3>db; rm db-wal' 'echo new >&3'
-    $S true; cat db db-wal; finish; cat db; ls; $S ls`,
-    'old old 0 new db main.sh db main.sh',
+    $S true; label during cat db db-wal; label status finish; label after cat db; label localFiles ls; label remoteFiles $S ls`,
+    {
+      during: 'old old',
+      status: '0',
+      after: 'new',
+      localFiles: 'db main.sh',
+      remoteFiles: 'db main.sh',
+    },
   ],
   [
     'do not send that journal back to a writer outside dsh',
@@ -232,21 +262,21 @@ export const concurrency: SyncCase[] = [
   ],
   [
     'do not delete it',
-    `start 'exec 3>log; echo 1 >&3' 'echo 2 >&3'; $S true; rm log; $S true; finish; cat log`,
-    '0 1 2',
+    `start 'exec 3>log; echo 1 >&3' 'echo 2 >&3'; $S true; rm log; $S true; label status finish; label log cat log`,
+    { status: '0', log: '1 2' },
   ],
   [
     'refuse to overwrite it',
-    `start 'exec 3>log; echo 1 >&3' 'echo 2 >&3'; $S true; echo mine >log; $S true; echo $?; finish
-    cat log $(conflicts)/log`,
-    '125 1 mine 1 2',
+    `start 'exec 3>log; echo 1 >&3' 'echo 2 >&3'; $S true; echo mine >log; $S true; label status echo $?
+    label writerStatus finish; label local cat log; label conflict cat $(conflicts)/log`,
+    { status: '125', writerStatus: '1', local: 'mine', conflict: '1 2' },
     /a running command is writing log/,
   ],
   [
     'keep the intact copy of a file whose writer cannot be seen',
     `echo intact >hidden; start 'ln hidden ~/alias; exec 3>~/alias; echo part >&3' 'echo rest >&3; rm ~/alias'
-    $S true; finish; cat hidden ~/.local/state/dsh/trash/*/hidden`,
-    '0 part rest intact',
+    $S true; label status finish; label local cat hidden; label trash cat ~/.local/state/dsh/trash/*/hidden`,
+    { status: '0', local: 'part rest', trash: 'intact' },
     /a command has made hidden smaller; the previous copy is in /,
   ],
   [
@@ -256,14 +286,16 @@ export const concurrency: SyncCase[] = [
   ],
   [
     'leave a conflict to the command that has caused it',
-    `start 'echo theirs >e' 'cp e f'; echo mine >e; $S true; echo $?; finish; cat e $(conflicts)/f`,
-    '125 1 mine theirs',
+    `start 'echo theirs >e' 'cp e f'; echo mine >e; $S true; label status echo $?
+    label writerStatus finish; label local cat e; label conflict cat $(conflicts)/f`,
+    { status: '125', writerStatus: '1', local: 'mine', conflict: 'theirs' },
   ],
   [
     'all report a conflict that sets their results aside',
     `start :
-    { until on_pod 'test -e ready'; do :; done; echo mine >e; echo; } | $S --sh 'echo again >e; touch ready; read x'; echo $?; finish`,
-    '1 1',
+    { until on_pod 'test -e ready'; do :; done; echo mine >e; echo; } | $S --sh 'echo again >e; touch ready; read x'
+    label secondStatus echo $?; label firstStatus finish`,
+    { secondStatus: '1', firstStatus: '1' },
   ],
   [
     'do not miss a write to a memory map',
@@ -272,7 +304,7 @@ export const concurrency: SyncCase[] = [
       #include <sys/mman.h>
       #include <unistd.h>
       int main(void) { int f = open("m", O_RDWR); char *m = mmap(0, 8, 3, MAP_SHARED, f, 0); close(f); *m = 49; puts(""); fflush(stdout); getchar(); *m = 50; }'
-    start 'cc map.c -o ~/map && exec ~/map'; $S true; cat m; finish; cat m`,
-    'partial 0 2artial',
+    start 'cc map.c -o ~/map && exec ~/map'; $S true; label during cat m; label status finish; label after cat m`,
+    { during: 'partial', status: '0', after: '2artial' },
   ],
 ];

@@ -22,5 +22,8 @@ test('a submission keeps out garbage collection, but no other submission', () =>
   createSnapshot(volume, '/app', []);
   const tryLock = (mode: string) =>
     spawnSync('flock', [mode, '--nonblock', `${volume}/dsh-snapshots/lock`, 'true']).status;
-  expect([tryLock('--exclusive'), tryLock('--shared')]).toEqual([1, 0]);
+  expect({ exclusive: tryLock('--exclusive'), shared: tryLock('--shared') }).toEqual({
+    exclusive: 1,
+    shared: 0,
+  });
 });

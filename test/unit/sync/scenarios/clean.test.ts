@@ -59,6 +59,9 @@ test(
     const storage = dirname((await sync.request()).lockPath);
     await expect(removeWorkspace(login, storage, undefined, false)).rejects.toThrow('no record');
     const { keptTrash } = await removeWorkspace(login, storage, sync.project, true);
-    expect([existsSync(storage), sync.shell('cat a', keptTrash)]).toEqual([false, '1']);
+    expect({ hasStorage: existsSync(storage), trash: sync.shell('cat a', keptTrash) }).toEqual({
+      hasStorage: false,
+      trash: '1',
+    });
   },
 );

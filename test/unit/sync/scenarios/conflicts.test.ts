@@ -11,6 +11,7 @@ import {
   runDuring,
   takeMessages,
 } from '../../../fixtures/sync-scenarios.ts';
+import { parseLabels } from '../../../fixtures/labels.ts';
 
 useLocalSync();
 
@@ -46,11 +47,11 @@ describe('after a conflict', options, () => {
     const merged = 'both:node d:node mine:local new:node theirs:node';
     expect(readTrash(sync)).toBe('both:local d/x:local edited:local gone:old theirs:old');
     takeMessages(sync);
-    expect([sync.shell(READ), await sync.run(READ), takeMessages(sync)]).toEqual([
-      merged,
-      merged,
-      '',
-    ]);
+    expect({
+      local: sync.shell(READ),
+      remote: await sync.run(READ),
+      messages: takeMessages(sync),
+    }).toEqual({ local: merged, remote: merged, messages: '' });
   });
 
   test('nothing is accepted from an incomplete directory', async () => {
@@ -71,7 +72,8 @@ describe('after a conflict', options, () => {
     expect(await accept(sync)).toContainEqual(
       expect.stringMatching(/^failure: refused to install \.gitignore:/),
     );
-    expect(sync.shell('cat .gitignore a; ls | xargs')).toBe('/out/\nnode\na objects refs');
+    const local = sync.shell('label rules cat .gitignore; label a cat a; label files; ls | xargs');
+    expect(parseLabels(local)).toEqual({ rules: '/out/', a: 'node', files: 'a objects refs' });
   });
 });
 
@@ -87,7 +89,8 @@ test('an upload replaces nothing that has changed since the listing', options, a
     },
   });
   await expect(sync.request({ wrapShell })).rejects.toThrow('earlier results had a conflict');
-  expect(sync.shell(`cat a ${sync.state}/conflicts/*/a | xargs`)).toBe('mine theirs');
+  const output = sync.shell(`label local cat a; label conflict cat ${sync.state}/conflicts/*/a`);
+  expect(parseLabels(output)).toEqual({ local: 'mine', conflict: 'theirs' });
 });
 
 test('a file never replaces a directory that has ignored files on the node', options, async () => {

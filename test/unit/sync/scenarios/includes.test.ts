@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { useLocalSync } from '../../../fixtures/local-sync.ts';
 import { createProject, options, takeMessages } from '../../../fixtures/sync-scenarios.ts';
+import { parseLabels } from '../../../fixtures/labels.ts';
 
 useLocalSync();
 
@@ -54,7 +55,10 @@ describe('an included path', options, () => {
     await sync.run('mkdir out; echo 1 >out/a', INCLUDE);
     sync.shell('git clean -qfdx');
     for (const command of [':', ':']) await sync.run(command);
-    expect([sync.shell('ls'), await sync.run('cat out/a')]).toEqual(['', '1']);
+    expect({ localFiles: sync.shell('ls'), remote: await sync.run('cat out/a') }).toEqual({
+      localFiles: '',
+      remote: '1',
+    });
     await sync.run(':', INCLUDE);
     expect(sync.shell('cat out/a')).toBe('1');
   });
@@ -65,7 +69,8 @@ describe('an included path', options, () => {
     sync.shell('git clean -qfdx');
     await sync.run(':');
     sync.shell('mkdir out');
-    expect(await sync.run('ls out; cat ../../trash/*/out/a')).toBe('1');
+    const remote = await sync.run('label files ls out; label trash cat ../../trash/*/out/a');
+    expect(parseLabels(remote)).toEqual({ files: '', trash: '1' });
   });
 
   test('that is included again does not bring back what a command then removes', async () => {
@@ -73,7 +78,8 @@ describe('an included path', options, () => {
     for (const node of ['one', 'two']) await sync.run(':', { node, ...INCLUDE });
     sync.shell('rm -r out');
     await sync.run('rm -r out', INCLUDE);
-    expect([await sync.run('ls', { node: 'two', ...INCLUDE }), sync.shell('ls')]).toEqual(['', '']);
+    const remote = await sync.run('ls', { node: 'two', ...INCLUDE });
+    expect({ remote, local: sync.shell('ls') }).toEqual({ remote: '', local: '' });
   });
 
   test('outlasts its removal by a command, and may be created later', async () => {

@@ -9,6 +9,7 @@ import {
   runDuring,
   takeMessages,
 } from '../../../fixtures/sync-scenarios.ts';
+import { parseLabels } from '../../../fixtures/labels.ts';
 
 useLocalSync();
 
@@ -17,7 +18,10 @@ describe('removals', options, () => {
     const sync = createProject('echo 1 >a; echo 22 >b; ln -s a l');
     await sync.run('mkdir .old; mv * .old');
     expect(sync.shell('ls -A . .old | xargs')).toBe('.: .git .gitignore .old .old: a b l');
-    expect(sync.shell(`cd ${sync.state}/trash/*; cat a b; readlink l`)).toBe('1\n22\na');
+    const trash = sync.shell(
+      `cd ${sync.state}/trash/*; label a cat a; label b cat b; label link readlink l`,
+    );
+    expect(parseLabels(trash)).toEqual({ a: '1', b: '22', link: 'a' });
     expect(takeMessages(sync)).toMatch(
       /moved l, b, a, which a command removed, to the trash at \/\S+\/trash\/project-\w+ \(5B in total\)$/,
     );
@@ -40,7 +44,8 @@ describe('removals', options, () => {
     const sync = createProject('mkdir d e; echo old | tee d/db d/db-wal e/lost >other');
     const { directory } = await sync.request({ prepared: await sync.request() });
     sync.shell('echo new >other; rm e/lost', directory);
-    expect(await sync.run('cat other e/lost | xargs')).toBe('new old');
+    const remote = await sync.run('label edited cat other; label restored cat e/lost');
+    expect(parseLabels(remote)).toEqual({ edited: 'new', restored: 'old' });
 
     sync.shell('echo new >d/db; rm d/db-wal', directory);
     await expect(sync.request()).rejects.toThrow('earlier results had a conflict');
@@ -63,21 +68,28 @@ describe('removals', options, () => {
     });
     await sync.request({ prepared, wrapShell });
     expect(sync.shell('cat db db-wal | xargs')).toBe('old old');
-    expect([await sync.run('ls'), sync.shell('cat * | xargs')]).toEqual(['db', 'part rest']);
+    expect({ remoteFiles: await sync.run('ls'), local: sync.shell('cat * | xargs') }).toEqual({
+      remoteFiles: 'db',
+      local: 'part rest',
+    });
   });
 
   test('a wipe during a command removes nothing, and is a failure', async () => {
     const sync = createProject('echo 1 >a');
     await sync.run('rm -r "$PWD"');
     expect(sync.failures).toEqual([expect.stringContaining('was wiped while the command ran')]);
-    expect([sync.shell('cat a'), await sync.run('cat a')]).toEqual(['1', '1']);
+    expect({ local: sync.shell('cat a'), remote: await sync.run('cat a') }).toEqual({
+      local: '1',
+      remote: '1',
+    });
   });
 
   test('of an edited file are a conflict', async () => {
     const sync = createProject('echo 1 | tee a >b');
     await runDuring(sync, 'rm a b', 'echo mine >a');
     expect(takeMessages(sync)).toContain('because of a conflict in a\n');
-    expect(await sync.run('cat a b | xargs')).toBe('mine 1');
+    const remote = await sync.run('label a cat a; label b cat b');
+    expect(parseLabels(remote)).toEqual({ a: 'mine', b: '1' });
   });
 
   test('take a package with its bytecode, but no directory with ignored files', async () => {
@@ -109,7 +121,10 @@ describe('removals', options, () => {
     await sync.run('mv a b');
     sync.shell(`cd $(dirname ${lockPath}); rm -r files; cp -a ~/backup/* .`);
     await expect(sync.request()).rejects.toThrow('earlier results had a conflict');
-    expect([sync.shell('ls'), await sync.run('ls')]).toEqual(['b', 'b']);
+    expect({ local: sync.shell('ls'), remote: await sync.run('ls') }).toEqual({
+      local: 'b',
+      remote: 'b',
+    });
   });
 
   test('spare a protected file', async () => {

@@ -7,6 +7,7 @@ import {
   runDuring,
   takeMessages,
 } from '../../../fixtures/sync-scenarios.ts';
+import { parseLabels } from '../../../fixtures/labels.ts';
 
 useLocalSync();
 
@@ -65,7 +66,8 @@ describe('times', options, () => {
   test('a result is newer than a local output from the future, which keeps its time', async () => {
     const sync = createProject(`${MAKEFILE}; echo 1 >i; make -s; touch -d 2100-01-01 o`);
     await sync.run('echo 2 >i');
-    expect(sync.shell('date -r o +%Y; make -s 2>/dev/null; cat o')).toBe('2100\n2');
+    const local = sync.shell('label year date -r o +%Y; make -s 2>/dev/null; label built cat o');
+    expect(parseLabels(local)).toEqual({ year: '2100', built: '2' });
     expect(takeMessages(sync)).toContain('in the future, because they must be newer than o;');
   });
 
