@@ -1,15 +1,15 @@
 /** Tests `dshctl fetch` and `dshctl clean` on hosts that share nothing. */
 import { describe, expect, test } from 'vitest';
-import { PROJECT, STORE } from '../../fixtures/handover-scripts.ts';
+import { listSkipped, PROJECT, STORE } from '../../fixtures/handover-scripts.ts';
 import { useLaptop } from '../../fixtures/laptop.ts';
 import { parseLabels } from '../../fixtures/labels.ts';
+import { defineUntrustedResultTests } from './fetch/untrusted-results.ts';
 
 describe('dshctl fetch', {
   tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
 }, () => {
   const { run, check, getHosts } = useLaptop(['h1', 'h2']);
   const sudo = (host: string, script: string) => getHosts().run(host, script);
-  const listSkipped = (stderr: string) => stderr.match(/(?<=skipped )[^:]*/g)?.sort();
 
   test('works while the job runs, and can be repeated', async () => {
     const script = `start 'echo a >out; echo; until [ -e ~/go ]; do sleep 0.1; done; echo b >>out'; await_line ^
@@ -251,61 +251,7 @@ db.close()`;
     });
   });
 
-  test('writes nothing through links, in .git, or with special modes', async () => {
-    const { stdout, stderr } = await run(`${PROJECT} mkdir ~/outside; echo mine >~/outside/file
-      finish :; dshctl fetch $job >&2; on_node 'mkdir -p out/.git/hooks .GIT; touch out/new file out/.git/hooks/a .git/a tool; chmod 6755 tool; mkfifo pipe
-        ln -s ../outside up; ln -s /etc etc; ln -s .git repository; ln -s $PWD/tool latest'
-      cd $R; ln -s ~/outside out; ln -s ~/outside/file file; dshctl fetch $job; label conflictStatus echo $?; rm out file
-      dshctl fetch $job >/dev/null; label nextStatus echo $?; label outside cat ~/outside/*
-      label files ls -A ~/outside/* out/* ../../.git/a; label mode stat -c %a tool; label link readlink latest`);
-    expect(parseLabels(stdout)).toEqual({
-      conflictStatus: '1',
-      nextStatus: '1',
-      outside: 'mine',
-      files: '/home/anna/outside/file\nout/new',
-      mode: '755',
-      link: 'tool',
-    });
-    expect(stderr).toContain('conflict in out, out/new: the local link out is in its way');
-    expect(listSkipped(stderr)?.join(' ')).toBe('.GIT etc out/.git pipe repository up');
-  });
-
-  test('creates no bare repository, and keeps the snapshot that has one', async () => {
-    const { stdout, stderr } = await run(`${PROJECT} finish 'git init -q --bare r'
-      dshctl fetch $job >&2; label fetchStatus echo $?; label isBare git -C $R/r rev-parse --is-bare-repository
-      dshctl clean $job; label cleanStatus echo $?`);
-    expect(parseLabels(stdout), stderr).toEqual({
-      fetchStatus: '1',
-      isBare: expect.stringMatching(/^(?:false)?$/),
-      cleanStatus: '1',
-    });
-    expect(stderr).toMatch(
-      /skipped r\/HEAD: git would take its directory for a repository; copy it/,
-    );
-  });
-
-  test('obeys the export policy', async () => {
-    const { stdout, stderr } = await run(
-      `${PROJECT} finish 'touch krb5cc_1 ok'; dshctl fetch $job >&2; ls $R`,
-    );
-    expect(stdout).toBe('ok\n');
-    expect(listSkipped(stderr)).toEqual(['krb5cc_1']);
-  });
-
-  test('rejects the names that only a malicious node would send', async () => {
-    const names = ['../escaped', '.git/hooks/a', '/tmp/escaped', 'a/../../escaped'];
-    const value = ['.', ...names].map((name) => ({
-      name,
-      kind: 'directory',
-      size: 0,
-      version: '',
-    }));
-    const { status, stderr } =
-      await run(`${PROJECT} echo 'exec ssh "$@"' >rsh; DSH_RSH="sh $PWD/rsh" finish true
-      printf '%s\\n' '${JSON.stringify({ value })}' '{"value":{"tips":[]}}' >response; echo 'echo dsh-ready; cat response -' >rsh; dshctl fetch $job; status=$?
-      echo 'exec ssh "$@"' >rsh; exit $status`);
-    expect({ status, skipped: listSkipped(stderr) }).toEqual({ status: 1, skipped: names });
-  });
+  defineUntrustedResultTests(run);
 
   test('tells an outdated node from other failures by its exit status', async () => {
     const { stderr } =
