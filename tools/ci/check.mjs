@@ -21,6 +21,11 @@ const linters = {
   oxlint: { check: ['oxlint --type-aware'] },
   knip: { check: ['knip', 'knip --production'] },
   imports: { check: ['node tools/ci/check-imports.mjs'] },
+  docstrings: {
+    check: ['node tools/ci/check-docstrings.mjs'],
+    isInput: (path) =>
+      /^(?:src|native|tools)\/.*(?<!\.generated)\.(?:tsx?|[cm]js|[ch])$/.test(path),
+  },
   links: {
     check: ['remark --frail --quiet --no-stdout --use validate-links=repository:false'],
     isInput: (path) => path.endsWith('.md'),

@@ -15,7 +15,7 @@
 /* The size of a block. */
 enum { DIFF_BLOCK_BYTES = 4096 };
 
-/* Holds the difference between two versions of a block. It may be stored at any address. */
+/* The difference between two versions of a block. It may be stored at any address. */
 struct __attribute__((packed)) block_diff {
 	/* A checksum of the previous values of the changed bytes. */
 	uint64_t checksum;

@@ -15,7 +15,7 @@
 #include "server/session/serve.h"
 #include "harness.h"
 
-/* Marks the bounds of the edge counters of -fsanitize=fuzzer, as the linker defines them. NULL without that option. */
+/* The bounds of the edge counters of -fsanitize=fuzzer, as the linker defines them. NULL without that option. */
 extern uint8_t __start___sancov_cntrs[] __attribute__((weak)), __stop___sancov_cntrs[] __attribute__((weak));
 
 static const char tree_root[] = "/tree";
