@@ -1,7 +1,6 @@
 /** Copies lists of files to and from a node with rsync. */
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
-import { isatty } from 'node:tty';
 import { startProcess } from '../os/processes/child-process.ts';
 import { requireProgram } from '../os/processes/program-search.ts';
 import { readTail } from '../os/streams/tail.ts';
@@ -9,12 +8,7 @@ import { FILTER_SCRIPT, type FilteredLogin } from '../ssh/filtered-login.ts';
 
 /** The other side of a copy. */
 export interface RsyncPeer extends FilteredLogin {
-  /** Whether to show progress if stderr is a terminal. */
-  readonly showsProgress?: boolean;
-  /**
-   * Receives the progress of a long transfer instead of stderr, such as `45% (1.23G)`, every few
-   * seconds.
-   */
+  /** Receives the progress of a long transfer, such as `45% (1.23G)`, every few seconds. */
   onProgress?(text: string): void;
 }
 
@@ -84,13 +78,13 @@ export function receiveFiles(
 }
 
 async function runRsync(
-  { host, env, showsProgress, onProgress }: RsyncPeer,
+  { host, env, onProgress }: RsyncPeer,
   names: readonly string[],
   args: readonly string[],
   { abortSignal, mayShrink }: { abortSignal?: AbortSignal | undefined; mayShrink?: boolean } = {},
 ): Promise<void> {
   if (names.length === 0) return;
-  const progress = onProgress || (showsProgress && isatty(2)) ? PROGRESS_OPTIONS : [];
+  const progress = onProgress ? PROGRESS_OPTIONS : [];
   const argv = [requireProgram('rsync'), ...COMMON_OPTIONS, ...progress, ...args];
   const rsync = await startProcess(argv, { env, stdio: ['pipe', onProgress ? 'pipe' : 2, 'pipe'] });
   if (onProgress) relayProgress(rsync.stdout!, onProgress);

@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
+import { isatty } from 'node:tty';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { installationRoot } from '../../installation/installation.ts';
@@ -54,7 +55,8 @@ export function withSession<Value>(
   return withSharedConnections({ argv, timeoutMs: LOGIN_TIMEOUT_MS }, async (shell) => {
     const login = await openFilteredLogin(host, shell);
     const { call, close } = await startServer(login);
-    const peer = { ...login, showsProgress: notify !== undefined };
+    const onProgress = (text: string) => notify?.(`${host.name}: copied ${text}`);
+    const peer = isatty(2) ? { ...login, onProgress } : login;
     return use({ node: host.name, peer, notify, call }).finally(close);
   });
 }
