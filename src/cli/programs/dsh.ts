@@ -5,6 +5,20 @@
 import { type Command, Option } from '@commander-js/extra-typings';
 import { createProgram, formatExamples } from '../program.ts';
 
+const WAYS_HELP = `
+Three ways to give a command its files:
+  By default, the node mounts your live files, and runs your software:
+    dsh python train.py
+
+  If the host cannot mount, --sync copies the project there and the changes
+  back, and runs the host's software:
+    dsh --sync -H pod python train.py
+
+  To close the laptop, --detach=NODE hands NODE a frozen copy of the project
+  and of your conda environment or virtualenv:
+    dsh --detach=kepler python train.py    # prints an ID, such as kepler:1
+    dshctl fetch kepler:1                  # later, gets the results`;
+
 const EXIT_STATUS_HELP = `
 Exit status:
   The status of COMMAND, or one of these: 122 (files out of date),
@@ -19,6 +33,7 @@ export function createDsh(): Command {
       'Run COMMAND on the least loaded node of the cluster, as if it ran locally. Arguments after COMMAND are passed to it. Use dshctl to create and inspect a cluster.',
     )
     .addHelpText('after', EXIT_STATUS_HELP)
+    .addHelpText('after', WAYS_HELP)
     .addHelpText(
       'after',
       formatExamples(
