@@ -24,6 +24,7 @@ const packagesByEnvironment = {
   gradle: 'gradle',
   research: 'python=3.12 pip setuptools',
   pytorch: 'python=3.12 pytorch-cpu numpy',
+  recipes: 'python=3.12 conda curl jupyterlab tensorboard',
   uv: 'uv',
 };
 

@@ -1,0 +1,23 @@
+/** Follows the guide to jobs, on hosts that share nothing. */
+import { describe, test } from 'vitest';
+import { openGuideReader } from '../../fixtures/guide-reader.ts';
+import { useLaptop } from '../../fixtures/laptop.ts';
+import { scenarioLabTags } from '../../fixtures/scenario-lab.ts';
+import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
+
+describe('the guide to jobs', { tags: [...scenarioLabTags, 'tmux'] }, () => {
+  const { check, getHosts } = useLaptop(['newton', 'kepler'], async ({ shared, run }) => {
+    writeIdleGpus(shared, { kepler: 1 });
+    await run('kepler', `cp ${shared}/kepler/* /usr/bin`);
+  });
+
+  test('shows what its commands print', async () => {
+    await check('dshctl up --submit-only');
+    const reader = await openGuideReader(getHosts(), 'newton');
+    await reader.follow('docs/guide/jobs.md', {
+      failing: ['dshctl wait again'],
+      // The round in which the job is killed, and the process IDs in the table of jobs.
+      varying: [/^round (?![1-3]:).*/g, /\d+(?= +(?:long|first)$)/g],
+    });
+  });
+});

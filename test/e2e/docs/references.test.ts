@@ -1,0 +1,68 @@
+/** Runs the examples in the references for jobs, `--sync` and handovers. They share one cluster. */
+import { beforeAll, describe, test } from 'vitest';
+import { type GuideReader, openGuideReader } from '../../fixtures/guide-reader.ts';
+import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
+import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
+
+describe('the reference shows what its examples print', { tags: [...syncTags, 'tmux'] }, () => {
+  const { sudo, getHosts } = useSyncHosts(['kepler']);
+
+  beforeAll(async () => {
+    const { shared, addNodeJs } = getHosts();
+    await addNodeJs();
+    writeIdleGpus(shared, { kepler: 1 });
+    await sudo('kepler', `cp ${shared}/kepler/* /usr/bin`);
+    await sudo('kepler', 'git config --system user.name A; git config --system user.email a@b');
+  });
+
+  async function openReader(): Promise<GuideReader> {
+    const reader = await openGuideReader(getHosts(), 'laptop');
+    await reader.type('dshctl up --submit-only kepler');
+    return reader;
+  }
+
+  test('for jobs', async () => {
+    const { follow } = await openReader();
+    await follow('docs/reference/jobs.md', {
+      failing: ['dshctl rerun eval', 'dsh -x keplr ./simulate'],
+      varying: [/\d+(?= +holder$)/g],
+    });
+  });
+
+  test('for --sync', async () => {
+    const { type, follow } = await openReader();
+    await follow('docs/reference/sync.md', {
+      // This takes the notice about the checkpoints, which are no longer included.
+      before: { "dsh --sync -H pod --sh 'echo dist": () => type('dsh --sync -H pod true') },
+      failing: ["dsh --sync -H pod --sh 'echo dist >.gitignore'"],
+    });
+  });
+
+  test('for handovers', async () => {
+    const { type, follow } = await openReader();
+    const finish = (script: string) => type(`dshctl wait $(dsh --detach=kepler --sh '${script}')`);
+    const awaitLine = (line: string) =>
+      type(`until dshctl logs kepler:3 | grep -q ${line}; do sleep 0.2; done`);
+
+    async function startSaving(): Promise<void> {
+      const script = `echo intact >model.pt; echo saved; until [ -e /tmp/again ]; do sleep 0.1; done;\
+        exec 3>model.pt; echo saving; sleep 600`;
+      await type(`dsh --detach=kepler --sh '${script}'`);
+      await awaitLine('saved');
+      await type('dshctl fetch kepler:3; ssh kepler touch /tmp/again');
+      await awaitLine('saving');
+    }
+
+    await type('git init -q ~/sim; cd ~/sim; touch main.py; git add .');
+    await type('git -c user.name=A -c user.email=a@b commit -qm Start');
+    await finish('echo 1 >first.txt');
+    await finish('echo 2 >second.txt');
+    await follow('docs/reference/handover.md', {
+      before: {
+        'dshctl fetch kepler:3': startSaving,
+        'dshctl fetch kepler:4': () => finish('git commit -q --allow-empty -m Result'),
+      },
+      failing: ['dshctl fetch kepler:4'],
+    });
+  });
+});
