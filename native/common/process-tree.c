@@ -142,7 +142,7 @@ bool is_tree_empty(const struct process_tree *tree)
 
 bool continue_termination(struct process_tree *tree, const char **notice)
 {
-	static char text[128];
+	static char text[192];
 	uint64_t waited_ms = (uint64_t)(now_ms() - tree->termination_start_ms);
 	*notice = NULL;
 	scan_members(tree);
@@ -156,7 +156,8 @@ bool continue_termination(struct process_tree *tree, const char **notice)
 	if (tree->has_exited && !tree->has_shown_notice && waited_ms >= NOTICE_DELAY_MS) {
 		snprintf(
 			text, sizeof text,
-			"waiting up to %g s for the command's remaining processes to exit; Ctrl-C kills them",
+			"waiting up to %g s for the command's remaining processes to exit; "
+			"to kill them, press Ctrl-C or run dshctl kill -s KILL JOB",
 			(double)tree->grace_ms / 1000);
 		tree->has_shown_notice = true;
 		*notice = text;

@@ -115,7 +115,7 @@ function defineGraceTests(lab: ServiceLab, node: string): void {
       wait_for has c old; kill $!; wait_for test -s log; dshctl jobs | grep -c 'running.*wrapper'
       kill -INT $!; wait $!; echo $?; cat log`);
     expect(stdout).toBe(
-      "1\n143\ndsh: waiting up to 3600 s for the command's remaining processes to exit; Ctrl-C kills them\n",
+      "1\n143\ndsh: waiting up to 3600 s for the command's remaining processes to exit; to kill them, press Ctrl-C or run dshctl kill -s KILL JOB\n",
     );
     expect(listTrainers(lab)).toEqual([]);
   });
