@@ -139,7 +139,7 @@ export const guides = {
     ],
   },
   handover: {
-    'e2e/docs/handover': ['a sweep runs the submitted code', 'an evaluation sees the model'],
+    'e2e/docs/handover': ALL,
     'e2e/jobs/open-files': [
       'keeps an intact checkpoint while the job pauses',
       'does not miss a write to a memory map',
@@ -151,7 +151,7 @@ export const guides = {
       'whose snapshot stays until',
       'refused after a new package',
     ],
-    'e2e/sync/volume': ['the guide hands a job over'],
+    'e2e/sync/volume': ['keeps the results of a handed-over job'],
     'e2e/jobs/handover': [
       'copies what git does not ignore',
       'leaves secrets at home',
@@ -184,6 +184,7 @@ export const guides = {
     'e2e/docs/guides': ['runs one command per file'],
   },
   jobs: {
+    'e2e/docs/jobs': ALL,
     'e2e/docs/readme': ['runs the examples'],
     'e2e/jobs/detached': ['returns immediately', 'runs each task of an --array once', '--after'],
     'e2e/jobs/service': [
@@ -230,6 +231,12 @@ export const guides = {
     'e2e/sync/overnight': ['a detached job finishes'],
     'native/runner/job/spooling': ALL,
   },
+  // Installing conda, Jupyter and TensorBoard would exceed the budget, so `e2e/docs/recipes` runs only
+  // in `test:all`.
+  recipes: {
+    'e2e/localhost/applications': ['Jupyter runs a cell'],
+    'e2e/install/first-use': ['accepts every form of destination'],
+  },
   'slow-links': {
     [SCENARIOS]: [
       'names the remedy for many changes',
@@ -256,6 +263,7 @@ export const guides = {
     ],
   },
   sync: {
+    'e2e/docs/sync': ALL,
     'e2e/sync/rules': ALL,
     'e2e/sync/traffic': ALL,
     'e2e/sync/writers': ['a descriptor'],
@@ -275,7 +283,7 @@ export const guides = {
   // tests cover its steps with smaller programs.
   training: {
     'e2e/jobs/service': ['dshctl kill, detached leaves a job its workers'],
-    'e2e/docs/handover': ['a sweep runs the submitted code'],
+    'e2e/docs/handover': ALL,
     'e2e/sync/rules': ['ignored files stay, and are named once'],
   },
   troubleshooting: {

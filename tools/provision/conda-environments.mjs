@@ -24,7 +24,8 @@ const packagesByEnvironment = {
   gradle: 'gradle',
   research: 'python=3.12 pip setuptools',
   pytorch: 'python=3.12 pytorch-cpu numpy',
-  recipes: 'python=3.12 conda curl jupyterlab tensorboard',
+  // TensorBoard 2.20 imports pkg_resources, which later versions of setuptools lack.
+  recipes: 'python=3.12 conda curl jupyterlab tensorboard setuptools=80',
   uv: 'uv',
 };
 

@@ -20,7 +20,7 @@ describe('the handover guide', { tags: [...syncTags, 'nftables', 'tmux'] }, () =
 
     await reader.follow('docs/guide/handover.md', {
       before: { 'dshctl wait kepler:1': runSweep, 'dshctl up pod': restartContainer },
-      failing: ['dshctl clean'],
+      failing: ['dshctl logs -f kepler:6', 'dshctl clean'],
     });
   });
 

@@ -40,7 +40,7 @@ describe('the training guide', {
       return type(`python3 -c "${code}" ${checkpoints}`);
     };
     expect(await type('dshctl jobs --finished')).toMatch(/succeeded +(kepler|curie) .*run\.sh/);
-    expect(await type('dshctl logs -n 1 baseline')).toBe(
+    expect(await type('dshctl logs baseline | grep ^saved')).toBe(
       `saved at step ${await readSteps('checkpoints/baseline.pt')}`,
     );
     expect(await readSteps('dsh-results/kepler-1/checkpoints/*')).toBe('200 200 200');

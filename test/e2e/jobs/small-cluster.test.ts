@@ -83,7 +83,12 @@ describe('two idle nodes with two CPUs each', { tags: [...batchTags, 'make'] }, 
   test.for([
     ['resource requests', 20, 'seq 20 | xargs -P16 -I{} dsh --mem 4G --cpus 2 Rscript fit.R {};'],
     ['xargs and parallel', 40, readExample('integrations', 'Process many files')],
-    ['an array', 201, readExample('jobs', 'Run a parameter sweep')],
+    [
+      'an array',
+      201,
+      `fits=$(dsh --detach --array 1-200%16 --timeout 2h --retry 2 --sh 'python3 fit.py $DSH_ARRAY_INDEX')
+      dsh --detach --after "$fits" python3 plot.py;`,
+    ],
     ['a loop', 200, 'for n in $(seq 200); do dsh -q --detach --wait python3 fit.py $n; done;'],
     ['sbatch', 20, readExample('slurm', 'Run sbatch scripts without Slurm')],
   ] as const)(

@@ -1,9 +1,8 @@
-/** Follows the guide to `dsh --sync` with the reference project. Only the container has PyTorch. */
+/** Runs the reference project with `dsh --sync`. Only the container has PyTorch. */
 import { cpSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { cloneCondaEnvironment } from '../../../tools/provision/conda-environments.mjs';
-import { readDocSection } from '../../fixtures/doc-section.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 import { parseLabels } from '../../fixtures/labels.ts';
 
@@ -19,13 +18,9 @@ describe('the reference project on a container', {
     cpSync(`${projectDirectory}/examples/training`, `${shared}/training`, { recursive: true });
     await sudo('pod', `mv ${shared}/env /opt/conda; echo 'PATH=/opt/conda/bin:$PATH' >>.bashrc`);
     const project = 'cd ~/training; export VIRTUAL_ENV=~/.venv PYTHONHOME=~/none\n';
-    const [train, fetch] = readDocSection(
-      'docs/guide/sync.md',
-      'Run on a host that cannot mount',
-    ).blocks[0]!.split('\n');
 
     const first = await run(
-      `cp -r ${shared}/training ~; ${project} git init -q; ${train} | tail -2`,
+      `cp -r ${shared}/training ~; ${project} git init -q; $S ./run.sh --steps 100 | tail -2`,
     );
     expect(first.stdout, first.stderr).toBe('saved at step 100 run finished');
     expect(first.stderr).toMatch(/did not fetch (?=.*checkpoints\/)(?=.*data\/)(?=.*logs\/)/);
@@ -40,7 +35,7 @@ describe('the reference project on a container', {
 
     const lastStep = savedStep + 10;
     const resumed = await run(`${project} sed -i 's/resumed at/continued from/' train.py
-      label log; $S ./run.sh --steps ${lastStep} | grep -e continued -e saved; ${fetch}
+      label log; $S ./run.sh --steps ${lastStep} | grep -e continued -e saved; $S --include checkpoints true
       label ignored; git status -s --ignored | grep '!!'`);
     expect(parseLabels(resumed.stdout), resumed.stderr).toEqual({
       log: `continued from step ${savedStep} saved at step ${lastStep}`,

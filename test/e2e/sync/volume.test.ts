@@ -1,7 +1,6 @@
 /** Tests that snapshots and workspaces survive on the volume of a container that is restarted. */
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { buildRestartScript } from '../../../tools/lab/restricted-hosts.ts';
-import { readDocSection } from '../../fixtures/doc-section.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 import { parseLabels } from '../../fixtures/labels.ts';
 
@@ -37,11 +36,10 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
     await check('mv $PWD ~/app');
   });
 
-  test('keeps the results when the guide hands a job over', async () => {
-    const { blocks } = readDocSection('docs/guide/handover.md', 'Hand over to a rented container');
-    await check(
-      `cd ~/app; echo data >.gitignore; echo first >data; echo "${TRAIN}" >train.py\n${blocks[0]}`,
-    );
+  test('keeps the results of a handed-over job', async () => {
+    await check(`cd ~/app; echo data >.gitignore; echo first >data; echo "${TRAIN}" >train.py
+      ssh pod 'echo export XDG_DATA_HOME=/workspace >>.bashrc'; dshctl up --submit-only pod
+      dsh --detach=pod --include data python3 train.py`);
     const laptop = getHosts().lab.host('laptop');
     await laptop.cut();
     await sudo('pod', 'touch /tmp/asleep; /var/tmp/dsh-0/bin/dshctl wait 1');
@@ -49,7 +47,7 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
     await laptop.mend();
 
     expect((await run('dshctl fetch pod:1')).stderr).toContain('run dshctl up pod\n');
-    const fetched = await check(`cd ~/app; { ${blocks[1]} } >&2; cat dsh-results/pod-1/model`);
+    const fetched = await check('cd ~/app; dshctl up pod >&2; dshctl fetch pod:1 >&2; cat dsh-results/pod-1/model');
     expect(fetched.stdout).toBe('first');
 
     // The node has forgotten its IDs and its profile, but the new job gets neither the old ID nor the home.
