@@ -8,7 +8,7 @@ import { findMissingProgramError } from '../../clients/jobs/job-submission.ts';
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { mayHaveStorage } from '../../installation/node-storage.ts';
-import { searchPath } from '../../os/processes/program-search.ts';
+import { findProgram, searchPath } from '../../os/processes/program-search.ts';
 import { findRealPath } from '../../project/listing.ts';
 import type { Tree } from '../../project/tree.ts';
 import type { SearchPath } from '../node/job-environment.ts';
@@ -90,6 +90,7 @@ export async function checkReferences(
 
   const jobPath = planSearchPath(snapshot, locate);
   await checkNodeProgram(session, request, jobPath, mayBeResult);
+  await reportMissingSystemProgram(session, request, jobPath, locate);
   return { links: selectLinks(session, project, locate), searchPath: jobPath };
 }
 
@@ -138,6 +139,27 @@ async function checkNodeProgram(
   const isInProject = program.includes('/') && !program.startsWith('/');
   const isOnNode = !isInProject && (await session.call('hasProgram', program, systemDirectories));
   if (!isOnNode) throw error;
+}
+
+/**
+ * Warns if the job takes its program from the node's system, and the node lacks it. That is no
+ * reason to refuse the job, which may run on another node.
+ */
+async function reportMissingSystemProgram(
+  { node, notify, call }: HandoverSession,
+  { command }: Request,
+  { userDirectories, systemDirectories }: SearchPath,
+  locate: Locator,
+): Promise<void> {
+  const [program = ''] = readCommandText(command).argv;
+  const path = findProgram(program);
+  if (!notify || !path || locate(path) !== 'system') return;
+  const ownDirectories = userDirectories.flatMap((directory) => directory.path ?? []);
+  if (!program.includes('/') && findProgram(program, ownDirectories)) return;
+  if (await call('hasProgram', program, systemDirectories)) return;
+  notify(
+    `${node} has no ${program}, so the job cannot run there; install it on ${node}, in the project or in the active environment`,
+  );
 }
 
 function selectLinks(
