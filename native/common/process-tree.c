@@ -154,11 +154,10 @@ bool continue_termination(struct process_tree *tree, const char **notice)
 	}
 	send_due_sigterms(&tree->order, tree->termination_start_ms, tree->grace_ms);
 	if (tree->has_exited && !tree->has_shown_notice && waited_ms >= NOTICE_DELAY_MS) {
-		snprintf(
-			text, sizeof text,
-			"waiting up to %g s for the command's remaining processes to exit; "
-			"to kill them, press Ctrl-C or run dshctl kill -s KILL JOB",
-			(double)tree->grace_ms / 1000);
+		snprintf(text, sizeof text,
+		         "waiting up to %g s for the command's remaining processes to exit; "
+		         "to kill them, press Ctrl-C or run dshctl kill -s KILL JOB",
+		         (double)tree->grace_ms / 1000);
 		tree->has_shown_notice = true;
 		*notice = text;
 	}

@@ -185,6 +185,13 @@ describe_descendants() {
   describe "$@" -mindepth 1 -type d \( -name .git -o -name __pycache__ \) -prune -printf '%p//i\0' -o
 }
 
+# Takes a time in seconds and some directories. Prints those that have a file which has changed since then.
+print_changed_trees() {
+  since=$1
+  shift
+  for each; do find "$each" ! -type d -newerct "@$since" -printf '%H\0' -quit 2>/dev/null || :; done
+}
+
 # Prints "LINK PATH" for each file that is open or mapped for writing, if a command holds the lock. LINK is relative to
 # /proc, and PATH is empty if the file has just been closed.
 print_writers() (

@@ -1,6 +1,4 @@
 /** Finds what has changed in a workspace, and which of those changes stay there. */
-import { formatNames } from '../core/text/name-list.ts';
-import { quoteForShell } from '../core/text/shell-command.ts';
 import {
   type CommonState,
   findRejection,
@@ -11,7 +9,6 @@ import {
   DIRECTORY_DIGEST,
   type Entry,
   groupByParent,
-  isBytecode,
   listAllAncestors,
   listAncestors,
 } from '../project/listing.ts';
@@ -83,28 +80,4 @@ function excludeIgnoredParents(
 /** Returns the kind that the rules of git see. They do not tell links from files. */
 export function getKind({ digest }: CommonState): Entry['kind'] {
   return digest === DIRECTORY_DIGEST ? 'directory' : 'file';
-}
-
-/**
- * Reports the ignored paths that are new, because they may hold checkpoints. Updates the record.
- */
-export function reportIgnoredPaths(
-  { workspace, record, local, report }: Comparison,
-  ignoredPaths: readonly string[],
-): void {
-  const paths = ignoredPaths.filter((name) => !isBytecode(name));
-  const known = new Set(record.reportedPaths);
-  const added = paths.filter((name) => !known.has(name));
-  record.reportedPaths = paths;
-  const isDirectory = (name: string): boolean => name.endsWith('/');
-  const names = [...added.filter(isDirectory), ...added.filter((name) => !isDirectory(name))];
-  if (names.length === 0) return;
-
-  const node = workspace.peer.host.name;
-  const command = `dsh --sync -H ${node} --include ${quoteForShell(`${local.root}/${names[0]}`)} true`;
-  const [all, first] = names.length > 1 ? ['them', names[0]] : ['it', 'it'];
-  report(
-    'notice',
-    `did not fetch ${formatNames(names)} from ${node}, because git ignores ${all}; to fetch ${first}, run: ${command}`,
-  );
 }

@@ -5,8 +5,9 @@ import { type InstallStep, selectNames } from '../project/install-plan.ts';
 import { selectNeighbors } from '../project/listing.ts';
 import { describeDeferred } from '../project/receive.ts';
 import { checkSizeLimit, SizeLimitError } from '../project/size-limit.ts';
-import { findChanges, getKind, reportIgnoredPaths } from './changes.ts';
+import { findChanges, getKind } from './changes.ts';
 import type { Comparison } from './comparison.ts';
+import { reportIgnoredPaths } from './ignored-paths.ts';
 import { isIncluded } from './include-plan.ts';
 import { trackIncludes } from './includes.ts';
 import { installResults } from './install.ts';
@@ -43,11 +44,11 @@ export async function fetchChanges(
 ): Promise<FetchOutcome> {
   const { record, isShared } = comparison;
   const { changes, removals, ignoredRemovals, ignoredPaths } = findChanges(comparison);
-  reportIgnoredPaths(comparison, ignoredPaths);
-  applyUpdates(record, forgetNames(ignoredRemovals));
-
   const hasCommandRun =
     phase === 'after' || isShared || record.pendingCommandCount > 0 || record.hasDeferredChanges;
+  await reportIgnoredPaths(comparison, ignoredPaths, hasCommandRun);
+  applyUpdates(record, forgetNames(ignoredRemovals));
+
   const lostNames = hasCommandRun
     ? []
     : removals.filter((name) => getKind(record.base.common.get(name)!) === 'file');

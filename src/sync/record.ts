@@ -42,6 +42,8 @@ export interface SyncRecord {
   hasDeferredChanges: boolean;
   /** The ignored paths on the node that the user has been told about. */
   reportedPaths: readonly string[];
+  /** The node's time when those paths were last checked for changes. */
+  reportedSeconds: number;
   /** The directory of the latest conflict, or an empty string. */
   lastConflict: string;
 }
@@ -57,6 +59,7 @@ const emptyRecord: Omit<SyncRecord, 'directory' | 'base'> = {
   pendingCommandCount: 0,
   hasDeferredChanges: false,
   reportedPaths: [],
+  reportedSeconds: 0,
   lastConflict: '',
 };
 

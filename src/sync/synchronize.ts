@@ -60,7 +60,7 @@ export function prepareWorkspace(
       clearUnfetched(workspace.lockPath);
       if (outcome === 'conflict') {
         throw new Error(
-          'the command was not started, because earlier results had a conflict; to use your own files, run it again',
+          'the command was not started, because earlier results had a conflict; run it again, either after dshctl accept, or without that to keep your own files',
         );
       }
 

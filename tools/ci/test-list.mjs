@@ -273,6 +273,7 @@ export const guides = {
     'unit/sync/local-run': ALL,
     'unit/sync/scenarios/clean': ALL,
     'unit/sync/scenarios/conflicts': ALL,
+    'unit/sync/scenarios/ignored-paths': ALL,
     'unit/sync/scenarios/includes': ALL,
     'unit/sync/scenarios/removals': ALL,
     'unit/sync/scenarios/times': ALL,

@@ -52,9 +52,14 @@ describe('the recipes', {
 
   test('show what their commands print', async () => {
     const { type, follow } = await openProject('pi');
-    await sudo('laptop', `cat >/srv/webhook.py <<'END'\n${WEBHOOK}\nEND
-      echo 'echo "$1" >~/notification' >/usr/bin/notify-send; chmod +x /usr/bin/notify-send`);
-    await type("echo 'import sys; print(sys.prefix)' >where.py; (python3 /srv/webhook.py &>/dev/null &)");
+    await sudo(
+      'laptop',
+      `cat >/srv/webhook.py <<'END'\n${WEBHOOK}\nEND
+      echo 'echo "$1" >~/notification' >/usr/bin/notify-send; chmod +x /usr/bin/notify-send`,
+    );
+    await type(
+      "echo 'import sys; print(sys.prefix)' >where.py; (python3 /srv/webhook.py &>/dev/null &)",
+    );
     await type(`WEBHOOK_URL=http://${getHosts().lab.host('laptop').address}:8000`);
 
     await follow(PAGE, {

@@ -47,7 +47,9 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
     await laptop.mend();
 
     expect((await run('dshctl fetch pod:1')).stderr).toContain('run dshctl up pod\n');
-    const fetched = await check('cd ~/app; dshctl up pod >&2; dshctl fetch pod:1 >&2; cat dsh-results/pod-1/model');
+    const fetched = await check(
+      'cd ~/app; dshctl up pod >&2; dshctl fetch pod:1 >&2; cat dsh-results/pod-1/model',
+    );
     expect(fetched.stdout).toBe('first');
 
     // The node has forgotten its IDs and its profile, but the new job gets neither the old ID nor the home.
