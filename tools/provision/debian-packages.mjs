@@ -64,6 +64,7 @@ export const testPackages = [
   { name: 'bindfs', program: 'bindfs' },
   { name: 'btrfs-progs', program: 'mkfs.btrfs' },
   { name: 'acl', program: 'setfacl' },
+  { name: 'curl', program: 'curl' },
   { name: 'parallel', program: 'parallel' },
   { name: 'pdsh', program: 'pdsh' },
   { name: 'distcc', program: 'distcc' },

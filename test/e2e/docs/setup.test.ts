@@ -1,0 +1,44 @@
+/** Follows the guides to installing dsh, and to setting up and repairing a cluster. */
+import { describe, test } from 'vitest';
+import {
+  guideTags,
+  INSTALL_DSH,
+  NODE_MEASUREMENTS,
+  useGuideHosts,
+} from '../../fixtures/guide-hosts.ts';
+
+describe('a guide shows what its commands print', { tags: guideTags }, () => {
+  const { openReader, sudo, getHosts } = useGuideHosts(['kepler', 'curie']);
+
+  test('install', async () => {
+    const { follow } = await openReader('cp /opt/dsh-cluster-*.tgz .');
+    await follow('docs/guide/install.md');
+  });
+
+  test('ssh-hosts', async () => {
+    const { follow } = await openReader(INSTALL_DSH);
+    await follow('docs/guide/ssh-hosts.md', { failing: ['ssh kepler ls pi'] });
+  });
+
+  test('troubleshooting', async () => {
+    const { follow } = await openReader(INSTALL_DSH, 'dshctl up kepler curie');
+    await sudo('kepler', 'pkill -KILL -x dshd');
+    await follow('docs/guide/troubleshooting.md', {
+ failing: ['dshctl doctor'], varying: [/(?<=^round-trip time ).*/g] });
+  });
+
+  test('cluster', async () => {
+    const { type, follow } = await openReader(INSTALL_DSH);
+
+    async function becomeRoot(): Promise<void> {
+      await getHosts().install('newton');
+      await type('dshctl() { ssh -qt root@newton dshctl "$@"; }');
+    }
+
+    await follow('docs/guide/cluster.md', {
+      before: { 'dshctl up anna@curie': becomeRoot, 'dshctl drain': () => type('unset -f dshctl') },
+      failing: ['dshctl up anna@curie'],
+      varying: [...NODE_MEASUREMENTS, /^(?:newton|kepler|curie)$/g],
+    });
+  });
+});
