@@ -66,7 +66,9 @@ describe('documented recipes', {
     readFileSync(`${directory}/log`, 'utf8').trim().split('\n').toSorted();
 
   test('make builds with dsh-make and with a CC override', async () => {
-    const builds = ['dsh-make -j100\n', 'make -j16 CC="dsh gcc"\n'].map((block) => `${block}./program\nrm program *.o\n`);
+    const builds = ['dsh-make -j100\n', 'make -j16 CC="dsh gcc"\n'].map(
+      (block) => `${block}./program\nrm program *.o\n`,
+    );
     const printed = await run('make', builds.join(''));
     expect(printed.split(PROGRAM_OUTPUT)).toHaveLength(3);
     expect(printed).toContain('dsh gcc -O2 -c');

@@ -28,10 +28,11 @@ time.sleep = wait`;
 describe('a guide shows what its commands print', { tags: guideTags }, () => {
   const { openReader, sudo, getHosts } = useGuideHosts(['kepler']);
   const openCluster = (): Promise<GuideReader> =>
-    openReader(`type dsh || ${INSTALL_DSH}`, 'dshctl up --submit-only kepler');
+    openReader(`command -v dsh || ${INSTALL_DSH}`, 'dshctl up --submit-only kepler');
 
   test('filesystem', async () => {
     const { type, follow } = await openCluster();
+    await type('VIRTUAL_ENV_DISABLE_PROMPT=1');
 
     async function takeTemporaryName(): Promise<void> {
       writeFileSync(`${getHosts().shared}/task.sh`, TASK, { mode: 0o755 });
@@ -59,7 +60,13 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
     const { type, follow } = await openCluster();
     await copyCurl();
     await follow('docs/guide/localhost.md', {
-      before: { 'dsh -H kepler --sh': () => type('until curl -s localhost:8000; do :; done') },
+      before: {
+        'dsh -H kepler --sh': () => type('until curl -s localhost:8000; do :; done'),
+        'dsh -H kepler bash': () =>
+          type(
+            `(node --inspect -e 'setInterval(() => {}, 1000)' &>/dev/null &); until curl -s localhost:9229; do :; done`,
+          ),
+      },
       failing: [
         'dsh -H kepler --localhost=node curl -sS localhost:8000',
         "dsh -H kepler bash -c ': </dev/tcp/127.0.0.1/9229'",
@@ -101,10 +108,14 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
     writeIdleGpus(shared, { kepler: 1 });
     await sudo('kepler', `cp ${shared}/kepler/* /usr/bin`);
     onTestFinished(() => sudo('kepler', 'rm /usr/bin/nvidia-smi'));
-    const { follow } = await openCluster();
+    const { type, follow } = await openCluster();
     await follow('docs/guide/monitoring.md', {
+      before: {
+        'dshctl status': () =>
+          type(`for _ in {1..60}; do dshctl status | grep 'gpu0.*anna' && break; sleep 0.3; done`),
+      },
       failing: ['dsh python3 combine.py'],
-      varying: NODE_MEASUREMENTS,
+      varying: [...NODE_MEASUREMENTS, /\bf\d\b/g, /(?<= running ).*(?=pretrain)/g],
     });
   });
 

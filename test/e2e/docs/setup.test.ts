@@ -24,7 +24,9 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
     const { follow } = await openReader(INSTALL_DSH, 'dshctl up kepler curie');
     await sudo('kepler', 'pkill -KILL -x dshd');
     await follow('docs/guide/troubleshooting.md', {
- failing: ['dshctl doctor'], varying: [/(?<=^round-trip time ).*/g] });
+      failing: ['dshctl doctor'],
+      varying: [/(?<=^round-trip time ).*/g],
+    });
   });
 
   test('cluster', async () => {
