@@ -108,12 +108,8 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
     writeIdleGpus(shared, { kepler: 1 });
     await sudo('kepler', `cp ${shared}/kepler/* /usr/bin`);
     onTestFinished(() => sudo('kepler', 'rm /usr/bin/nvidia-smi'));
-    const { type, follow } = await openCluster();
+    const { follow } = await openCluster();
     await follow('docs/guide/monitoring.md', {
-      before: {
-        'dshctl status': () =>
-          type(`for _ in {1..60}; do dshctl status | grep 'gpu0.*anna' && break; sleep 0.3; done`),
-      },
       failing: ['dsh python3 combine.py'],
       varying: [...NODE_MEASUREMENTS, /\bf\d\b/g, /(?<= running ).*(?=pretrain)/g],
     });
