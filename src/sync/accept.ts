@@ -30,10 +30,9 @@ import {
   readManifest,
   resolveConflict,
 } from './conflicts.ts';
-import { findExcluded, readFileSet } from './file-set.ts';
+import { selectCopied } from './file-set.ts';
 import { trackIncludes } from './includes.ts';
 import { installResults } from './install.ts';
-import { readProjectRecord } from './project-record.ts';
 import type { Reporter } from './protocol.ts';
 import { locateConflicts } from './state-paths.ts';
 
@@ -168,10 +167,7 @@ function reportNeighbors(
     .filter(({ name, kind }) => kind === 'file' && !resultNames.has(name))
     .filter(({ name, version }) => version !== common.get(name)?.localVersion);
 
-  const includedNames = readProjectRecord(root).includes.map(({ name }) => name);
-  const set = readFileSet(root, includedNames, repositories);
-  const ignored = findExcluded(set, { ignoredNames: new Set() }, changed);
-  const names = formatNames(changed.map(({ name }) => name).filter((name) => !ignored.has(name)));
+  const names = formatNames(selectCopied(root, repositories, changed));
   if (!names) return;
   report(
     'warning',

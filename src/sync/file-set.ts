@@ -19,6 +19,7 @@ import { checkSizeLimit } from '../project/size-limit.ts';
 import { readLocalEntry } from '../project/target.ts';
 import { isIncluded } from './include-plan.ts';
 import { readPathStatus } from './includes.ts';
+import { readProjectRecord } from './project-record.ts';
 import type { ListingScope, RemoteListing } from './remote-listing.ts';
 
 /** The copied set: the data that decides, along with the ignore rules, whether a name is copied. */
@@ -135,6 +136,19 @@ export function findExcluded(
   }
   for (const name of listIgnoredLocally(set.root, undecided)) excluded.add(name);
   return excluded;
+}
+
+/** Returns those of a project's files that are in the set, according to its own rules and includes. */
+export function selectCopied(
+  root: string,
+  repositories: readonly string[],
+  files: readonly Pick<Entry, 'name' | 'kind'>[],
+): string[] {
+  if (files.length === 0) return [];
+  const includedNames = readProjectRecord(root).includes.map(({ name }) => name);
+  const set = readFileSet(root, includedNames, repositories);
+  const excluded = findExcluded(set, { ignoredNames: new Set() }, files);
+  return files.map(({ name }) => name).filter((name) => !excluded.has(name));
 }
 
 /** Returns the directories at or above the entries that are for the results of handed-over jobs. */

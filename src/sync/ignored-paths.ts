@@ -78,10 +78,13 @@ function describeUnfetched(
 ): string {
   const node = workspace.peer.host.name;
   const sorted = [...names.filter(isDirectory), ...names.filter((name) => !isDirectory(name))];
-  const [all, one, path] = names.length > 1 ? ['them', 'one', 'PATH'] : ['it', 'it', names[0]];
+  const [all, one, path] =
+    names.length > 1
+      ? ['them', 'one', 'PATH']
+      : ['it', 'it', quoteForShell(`${local.root}/${names[0]}`)];
   const warning =
     outdated.length > 0 ? `, so your ${formatNames(outdated)} may be out of date` : '';
-  const command = `dsh --sync -H ${node} --include ${quoteForShell(`${local.root}/${path}`)} true`;
+  const command = `dsh --sync -H ${node} --include ${path} true`;
   return `did not fetch ${formatNames(sorted)} from ${node}, because git ignores ${all}${warning}; to fetch ${one}, run: ${command}`;
 }
 

@@ -27,8 +27,6 @@ import { findWideningSteps } from './widening.ts';
 export interface Destination extends DownloadContext {
   readonly root: string;
   readonly policy: AccessCheck;
-  /** The top-level directories of its repositories. */
-  readonly repositories: readonly string[];
   /** The replaced files that go to the trash. `larger` means those that a smaller one replaces. */
   readonly keeps: 'none' | 'larger' | 'all';
   /** The local files that stay, although the node has lost them. */

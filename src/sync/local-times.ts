@@ -5,6 +5,7 @@ import type { InstallStep, Listings } from '../project/install-plan.ts';
 import { hasSameContents } from '../project/listing.ts';
 import type { Staging } from '../project/staging.ts';
 import { readLocalEntry } from '../project/target.ts';
+import { selectCopied } from './file-set.ts';
 import { findLateEdits, recordLateEdits } from './late-edits.ts';
 import type { Reporter } from './protocol.ts';
 import {
@@ -19,6 +20,8 @@ import {
 
 /** The inputs that are needed to choose the modification times of one download. */
 export interface DownloadContext {
+  /** The top-level directories of the project's repositories. */
+  readonly repositories: readonly string[];
   /** The node's time when it was listed. */
   readonly remoteNowMs: number;
   /** The `DEVICE INODE` of each file that dsh's own output goes to. */
@@ -35,7 +38,7 @@ export function assignTimes(
   steps: readonly InstallStep[],
   staging: Staging,
   listings: Listings,
-  { remoteNowMs, outputFiles, report }: DownloadContext,
+  { repositories, remoteNowMs, outputFiles, report }: DownloadContext,
 ): readonly InstallStep[] {
   const files = steps.filter(isFileStep);
   if (files.length === 0) return steps;
@@ -54,7 +57,11 @@ export function assignTimes(
   const edited = findLateEdits(root, listings.base, others, outputFiles);
   // A file that both sides have only touched gets its time now.
   const received = new Set(copies.map(({ name }) => name));
-  const lateNames = edited.filter((name) => !received.has(name));
+  const late = edited
+    .filter((name) => !received.has(name))
+    .map((name) => ({ name, kind: 'file' as const }));
+  // The base still has the files that are no longer copied, whose edits no upload has seen.
+  const lateNames = selectCopied(root, repositories, late);
   recordLateEdits(root, lateNames, Number(nowNs / 1000n) / 1000, report);
 
   const timed = files.map((step) => ({

@@ -59,7 +59,7 @@ export async function removeWorkspace(
     // Another path would select the record of another workspace.
     if (dirname(lockPath) !== storage) throw new Error('the node reported a different workspace');
     return await withSyncRecord(lockPath, async (record) => {
-      if (!isForced) await checkSaved(shell, storage, project, record);
+      if (!isForced) await checkSaved(shell, login.host.name, storage, project, record);
       await shell.run('cd /; remove_storage');
       rmSync(record.directory, { recursive: true, force: true });
       const trash = project && locateTrash(project);
@@ -73,6 +73,7 @@ export async function removeWorkspace(
 /** Throws if the workspace has a file without a local copy. */
 async function checkSaved(
   shell: ShellSession,
+  node: string,
   storage: string,
   project: string | undefined,
   record: SyncRecord,
@@ -109,8 +110,9 @@ async function checkSaved(
     return !local || digest === undefined || digest !== readDigest(project, local);
   });
   if (unsaved.length === 0) return;
+  const names = formatNames(unsaved.map(({ name }) => name));
   throw new Error(
-    `only the node has ${formatNames(unsaved.map(({ name }) => name))}; get what you need with dsh --sync --include PATH, and then pass --force`,
+    `only the node has this version of ${names}; get what you need with dsh --sync -H ${node} --include PATH true, and then pass --force`,
   );
 }
 

@@ -14,7 +14,7 @@ export function uninclude(paths: readonly string[]): number {
   let status: number = dshctlStatuses.success;
   for (const path of paths) {
     try {
-      print(removeIncludes(path).map((each) => `${each} is no longer included`));
+      print(removeIncludes(path).map(describeRemoval));
     } catch (error) {
       status = reportError(error);
     }
@@ -51,6 +51,10 @@ function removeIncludes(path: string): string[] {
       ? `${path} is included only as a part of ${parent}; name that instead`
       : `${path} is not included; dshctl uninclude lists the paths that are`,
   );
+}
+
+function describeRemoval(path: string): string {
+  return `${path} is no longer included; the nodes keep their files, and commands there see those instead of yours`;
 }
 
 function print(lines: readonly string[]): void {

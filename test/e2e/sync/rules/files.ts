@@ -126,7 +126,7 @@ export const cleaning: SyncCase[] = [
     `$S --sh 'mkdir results; touch results/r'; dshctl clean pod:.; label status echo $?; label kept on_pod 'ls results'
     dshctl clean --force pod:. >&2; label workspace on_pod pwd`,
     { status: '1', kept: 'r', workspace: '' },
-    /only the node has results\/r;/,
+    /only the node has this version of results\/r;/,
   ],
   [
     'needs --force for an unfetched change, or if the project is gone',
@@ -153,7 +153,7 @@ export const cleaning: SyncCase[] = [
     on_pod 'ln -sfn /home/anna/private ../../origin; mkdir ../private; echo secret >../private/key; rm .gitignore main.sh'
     dshctl clean pod:.; echo $?`,
     '1',
-    /only the node has \.\.\/private\/key;/,
+    /only the node has this version of \.\.\/private\/key;/,
   ],
   [
     'never deletes one that is in use',

@@ -49,9 +49,7 @@ describe('an ignored result', options, () => {
   test('is not chosen for the user among several', async () => {
     const sync = createProject('echo /node_modules/ >>.gitignore');
     await sync.run('mkdir node_modules out; touch node_modules/a out/a');
-    expect(takeMessages(sync)).toMatch(
-      /to fetch one, run: .* --include \S+\/project\/PATH'? true$/,
-    );
+    expect(takeMessages(sync)).toMatch(/to fetch one, run: .* --include PATH true$/);
   });
 
   test('replaces the local version after --include and dshctl accept', async () => {
@@ -62,3 +60,15 @@ describe('an ignored result', options, () => {
     expect(sync.shell('cat out/a')).toBe('remote');
   });
 });
+
+test(
+  'an edit of a file that is no longer copied causes no notice about times',
+  options,
+  async () => {
+    const sync = createProject('echo 1 >input');
+    await sync.run(':');
+    sync.shell('echo /input >>.gitignore; echo 2 >input; touch -d 2001-01-01 input');
+    await sync.run('touch result');
+    expect(takeMessages(sync)).not.toContain('you changed input');
+  },
+);
