@@ -22,7 +22,7 @@ export async function collectCiTests(filters) {
       ({ module, fullName }) => module.relativeModuleId === file && fullName.includes(name),
     );
     if (matches.length === 0) {
-      throw new Error(`${file} has no test named '${name}'; update tools/ci/test-list.mjs`);
+      throw new Error(`${file} has no test named '${name}'; update tools/ci/test-list`);
     }
     return matches;
   });
@@ -63,7 +63,7 @@ export async function collectTests(filters) {
 /** @param {string} filter */
 function findEntries(filter) {
   const entries = listedTests.filter(({ file }) => file.includes(filter));
-  if (entries.length === 0) throw new Error(`${filter}: expected a file of tools/ci/test-list.mjs`);
+  if (entries.length === 0) throw new Error(`${filter}: expected a file that tools/ci/test-list names`);
   return entries;
 }
 

@@ -1,7 +1,8 @@
 /** Checks that CI's list of tests keeps up with the promises in the documentation. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { guarantees, guides } from '../../../tools/ci/test-list.mjs';
+import { guarantees } from '../../../tools/ci/test-list/guarantees.mjs';
+import { guides } from '../../../tools/ci/test-list/guides.mjs';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 
 const readPage = (path: string): string => readFileSync(`${projectDirectory}/${path}`, 'utf8');
