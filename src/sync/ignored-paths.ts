@@ -84,8 +84,10 @@ function describeUnfetched(
       : ['it', 'it', quoteForShell(`${local.root}/${names[0]}`)];
   const warning =
     outdated.length > 0 ? `, so your ${formatNames(outdated)} may be out of date` : '';
+  const action =
+    outdated.length > 0 ? 'run this, and dshctl accept if it reports a conflict' : 'run';
   const command = `dsh --sync -H ${node} --include ${path} true`;
-  return `did not fetch ${formatNames(sorted)} from ${node}, because git ignores ${all}${warning}; to fetch ${one}, run: ${command}`;
+  return `did not fetch ${formatNames(sorted)} from ${node}, because git ignores ${all}${warning}; to fetch ${one}, ${action}: ${command}`;
 }
 
 function isDirectory(path: string): boolean {

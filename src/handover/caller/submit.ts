@@ -183,8 +183,9 @@ async function startJob(
 
   printLines([id]);
   for (const problem of accepted.problems) notify?.(problem);
+  const verb = accepted.nodes.length > 1 ? 'may run' : 'runs';
   notify?.(
-    `the job runs on ${accepted.nodes.join(', ')}, with the system software and home directory of ${node}; get its results with dshctl fetch ${id}`,
+    `the job ${verb} on ${accepted.nodes.toSorted().join(', ')}, with the system software and home directory of ${node}; get its results with dshctl fetch ${id}`,
   );
 }
 

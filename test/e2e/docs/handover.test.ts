@@ -1,5 +1,5 @@
 /** Follows the handover guide, with a server and a host that resembles a rented container. */
-import { describe, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { buildRestartScript } from '../../../tools/lab/restricted-hosts.ts';
 import { openGuideReader } from '../../fixtures/guide-reader.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
@@ -22,6 +22,10 @@ describe('the handover guide', { tags: [...syncTags, 'nftables', 'tmux'] }, () =
       before: { 'dshctl wait kepler:1': runSweep, 'dshctl up pod': restartContainer },
       failing: ['dshctl logs -f kepler:6', 'dshctl clean'],
     });
+
+    // The container is in the cluster now, but cannot mount a snapshot on the server.
+    await reader.type('job=$(dsh -q --detach=kepler --array 1-6 hostname); dshctl wait $job');
+    expect(await reader.type("dshctl logs $job | cut -d' ' -f2 | sort -u")).toBe('kepler');
   });
 
   function runSweep(): Promise<void> {

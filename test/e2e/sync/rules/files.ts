@@ -21,7 +21,7 @@ export const fileSet: SyncCase[] = [
     `mkdir results; echo local >results/mine
     label sent $S --sh 'ls results; echo r >results/r'; label remote $S cat results/r; label localFiles ls results`,
     { sent: '', remote: 'r', localFiles: 'mine' },
-    /^.*copying.*\n.*what git ignores: results\/;.*\n.*not fetch results\/ from pod,.*; to fetch it, run: .*\n$/,
+    /^.*copying.*\n.*what git ignores: results\/;.*\n.*not fetch results\/ from pod,.*; to fetch it, run this, .*\n$/,
   ],
   [
     'the named command gets them',
