@@ -37,7 +37,7 @@ describe('an ordinary user who follows the README', {
     await installNodeJs(fresh, 'newton', '/usr/local');
     await provideClone();
     installOutput = await runScript(
-      `umask 077; cd '${CLONE}'\nPATH=~/.local/bin:$PATH\n${readBlocks('Quick start').join('')}`,
+      `umask 077; cd '${CLONE}'\n${readBlocks('Quick start').join('')}`,
     );
   });
   afterAll(async () => fresh.close());
