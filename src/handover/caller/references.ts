@@ -4,6 +4,7 @@
  */
 import { basename, isAbsolute, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { exitStatuses } from '../../core/outcome.ts';
 import { findMissingProgramError } from '../../clients/jobs/job-submission.ts';
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
@@ -90,7 +91,7 @@ export async function checkReferences(
 
   const jobPath = planSearchPath(snapshot, locate);
   await checkNodeProgram(session, request, jobPath, mayBeResult);
-  await reportMissingSystemProgram(session, request, jobPath, locate);
+  await checkSystemProgram(session, request, jobPath, locate);
   return { links: selectLinks(session, project, locate), searchPath: jobPath };
 }
 
@@ -141,25 +142,21 @@ async function checkNodeProgram(
   if (!isOnNode) throw error;
 }
 
-/**
- * Warns if the job takes its program from the node's system, and the node lacks it. That is no
- * reason to refuse the job, which may run on another node.
- */
-async function reportMissingSystemProgram(
-  { node, notify, call }: HandoverSession,
+/** Throws if the caller's program is one that the node must supply, and the node lacks it. */
+async function checkSystemProgram(
+  session: HandoverSession,
   { command }: Request,
   { userDirectories, systemDirectories }: SearchPath,
   locate: Locator,
 ): Promise<void> {
   const [program = ''] = readCommandText(command).argv;
   const path = findProgram(program);
-  if (!notify || !path || locate(path) !== 'system') return;
+  if (!path || locate(path) !== 'system') return;
   const ownDirectories = userDirectories.flatMap((directory) => directory.path ?? []);
   if (!program.includes('/') && findProgram(program, ownDirectories)) return;
-  if (await call('hasProgram', program, systemDirectories)) return;
-  notify(
-    `${node} has no ${program}, so the job cannot run there; install it on ${node}, in the project or in the active environment`,
-  );
+  if (await session.call('hasProgram', program, systemDirectories)) return;
+  const message = `${program}: command not found on ${session.node}; install it there, in the project or in the active environment`;
+  throw Object.assign(new Error(message), { status: exitStatuses.notFound });
 }
 
 function selectLinks(

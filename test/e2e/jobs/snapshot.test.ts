@@ -250,13 +250,13 @@ ${script}`);
         projectTool: 'project',
       });
       expect(stderr.match(/add --node-system$/gm)).toHaveLength(2);
-      expect(stderr).not.toContain('has no');
     });
 
-    test('and the submission says so if the node lacks that program', async () => {
-      const { stderr } = await run(`${PROJECT} ${program('~/sdk/compiler', 'mine')}
+    test('and the job is refused if the node lacks that program', async () => {
+      const { status, stdout, stderr } = await run(`${PROJECT} ${program('~/sdk/compiler', 'mine')}
         PATH=~/sdk:$PATH dsh --detach=h2 --node-system compiler`);
-      expect(stderr).toContain('h2 has no compiler, so the job cannot run there; install it');
+      expect({ status, stdout }).toEqual({ status: 127, stdout: '' });
+      expect(stderr).toContain('compiler: command not found on h2; install it there');
     });
 
     test.for([
