@@ -185,11 +185,15 @@ describe_descendants() {
   describe "$@" -mindepth 1 -type d \( -name .git -o -name __pycache__ \) -prune -printf '%p//i\0' -o
 }
 
-# Takes a time in seconds and some directories. Prints those that have a file which has changed since then.
-print_changed_trees() {
+# Takes a time in seconds and some paths. Prints those that have changed since then, or have anything in them that has. For
+# a link, the first search looks at the link, and the second at its target.
+print_changed() {
   since=$1
   shift
-  for each; do find "$each" ! -type d -newerct "@$since" -printf '%H\0' -quit 2>/dev/null || :; done
+  for each; do
+    find "$each" -maxdepth 0 -type l -newerct "@$since" -printf '%H\0' || :
+    find -H "$each" -newerct "@$since" -printf '%H\0' -quit || :
+  done 2>/dev/null
 }
 
 # Prints "LINK PATH" for each file that is open or mapped for writing, if a command holds the lock. LINK is relative to

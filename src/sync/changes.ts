@@ -40,9 +40,12 @@ export function findChanges(comparison: Comparison): Changes {
   ]);
   const created = changes.filter(({ name }) => !record.base.common.has(name));
   excludeIgnoredParents(remote, created, excluded);
+  const mixed = findMixedDirectories(remote, directories, excluded);
 
   function findIgnoredPath(name: string): string[] {
-    const top = [...listAncestors(name), name].find((each) => excluded.has(each));
+    const top = [...listAncestors(name), name].find(
+      (each) => excluded.has(each) && !mixed.has(each),
+    );
     if (top === undefined) return [];
     return [directories.has(top) ? `${top}/` : top];
   }
@@ -75,6 +78,24 @@ function excludeIgnoredParents(
   for (const name of names.sort().reverse()) {
     if (children.get(name)?.every((child) => excluded.has(child.name))) excluded.add(name);
   }
+}
+
+/**
+ * Returns the directories that have copied files, if any of `directories` could be one although it
+ * is excluded. git matches `logs/` with the rule `logs/*`, even if the next one is `!logs/.gitkeep`.
+ */
+function findMixedDirectories(
+  { entries, prunedNames }: RemoteListing,
+  directories: ReadonlySet<string>,
+  excluded: ReadonlySet<string>,
+): ReadonlySet<string> {
+  if (![...directories].some((name) => excluded.has(name) && !prunedNames.has(name))) {
+    return new Set();
+  }
+  const copied = [...entries.values()].filter(
+    ({ name, kind }) => kind !== 'directory' && !excluded.has(name),
+  );
+  return listAllAncestors(copied.map(({ name }) => name));
 }
 
 /** Returns the kind that the rules of git see. They do not tell links from files. */

@@ -165,10 +165,7 @@ function formatMoves(root: string, names: readonly string[], command: string): s
 /** Returns an installed file's version, if it is still the staged one. A rename changes the ctime. */
 function findVersion(staged: Entry, installed: Entry | undefined): string | undefined {
   if (installed?.kind !== staged.kind) return undefined;
-  const identify = (entry: Entry): string => {
-    if (entry.kind !== 'file') return entry.version;
-    const { mtime, mode } = parseFileVersion(entry);
-    return JSON.stringify([entry.size, mtime, mode]);
-  };
+  const identify = (entry: Entry): string =>
+    entry.kind === 'file' ? JSON.stringify([entry.size, parseFileVersion(entry)]) : entry.version;
   return identify(installed) === identify(staged) ? installed.version : undefined;
 }

@@ -6,7 +6,6 @@ import { isForbiddenName } from '../project/fetchable.ts';
 import { isBytecode } from '../project/listing.ts';
 import { readLocalEntry } from '../project/target.ts';
 import type { Comparison } from './comparison.ts';
-import { parseFileVersion } from './remote-listing.ts';
 import { formatBatches } from './shell-session.ts';
 
 /** Covers the rounding of a timestamp to a double. */
@@ -25,7 +24,7 @@ export async function reportIgnoredPaths(
   ignoredPaths: readonly string[],
   hasCommandRun: boolean,
 ): Promise<void> {
-  const { workspace, record, local, report } = comparison;
+  const { workspace, record, local, isShared, report } = comparison;
   const paths = ignoredPaths.filter((name) => !isBytecode(name));
   const shadowed = hasCommandRun ? paths.filter((name) => hasLocalVersion(local.root, name)) : [];
   const known = new Set(record.reportedPaths);
@@ -35,7 +34,8 @@ export async function reportIgnoredPaths(
     shadowed.filter((name) => known.has(name)),
   );
   record.reportedPaths = paths;
-  record.reportedSeconds = workspace.openedSeconds;
+  // A command that is still running has yet to report its own writes.
+  if (hasCommandRun && !isShared) record.reportedSeconds = workspace.openedSeconds;
 
   const names = new Set([...added, ...rewritten]);
   if (names.size === 0) return;
@@ -52,22 +52,18 @@ function hasLocalVersion(root: string, path: string): boolean {
 }
 
 /**
- * Returns the paths in which a file has changed since the last report. The listing does not enter
- * ignored directories, so the node has to search those.
+ * Returns the paths that have changed since the last report. The listing does not enter ignored
+ * directories, so the node has to search them.
  */
 async function selectRewritten(
-  { workspace, record, remote }: Comparison,
+  { workspace, record }: Comparison,
   paths: readonly string[],
 ): Promise<string[]> {
-  const sinceSeconds = record.reportedSeconds + ROUNDING_SECONDS;
-  const directories = paths.filter(isDirectory);
-  const commands = formatBatches(`print_changed_trees ${sinceSeconds.toFixed(6)}`, directories);
-  const found = new Set(commands.length > 0 ? await workspace.shell.run(commands.join('\n')) : []);
-  return paths.filter((name) => {
-    if (isDirectory(name)) return found.has(`./${name}`);
-    const entry = remote.entries.get(name);
-    return entry?.kind === 'file' && Number(parseFileVersion(entry).ctime) > sinceSeconds;
-  });
+  if (paths.length === 0) return [];
+  const since = (record.reportedSeconds + ROUNDING_SECONDS).toFixed(6);
+  const commands = formatBatches(`print_changed ${since}`, paths);
+  const found = new Set(await workspace.shell.run(commands.join('\n')));
+  return paths.filter((name) => found.has(`./${name}`));
 }
 
 /** Returns the notice. Only the user knows which of several paths is worth fetching. */

@@ -229,13 +229,9 @@ export function formatEntry({ kind, version, name }: Entry): string {
 }
 
 /** Returns the parts of a regular file's version. */
-export function parseFileVersion({ version }: Entry): {
-  mtime: string;
-  ctime: string;
-  mode: number;
-} {
-  const [, mtime = '', ctime = '', mode = ''] = version.split(' ');
-  return { mtime, ctime, mode: Number.parseInt(mode, 8) };
+export function parseFileVersion({ version }: Entry): { mtime: string; mode: number } {
+  const [, mtime = '', , mode = ''] = version.split(' ');
+  return { mtime, mode: Number.parseInt(mode, 8) };
 }
 
 /** Returns the names of those files that have changed since they were listed, or are open for writing. */

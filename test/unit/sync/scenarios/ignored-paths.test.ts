@@ -29,6 +29,40 @@ describe('an ignored result', options, () => {
     },
   );
 
+  test.for([
+    ['renames a directory in it', 'mkdir -p out/a; touch out/a/f', 'mv out/a out/b'],
+    ['removes a file from it', 'touch out/a out/b', 'rm out/a'],
+    ['points its link elsewhere', 'mkdir ../a ../b; ln -s ../a link', 'ln -sfn ../b link'],
+    ['writes through its link', 'mkdir ../a; ln -s ../a link', 'touch link/f'],
+  ])('is named after a command that %s', async ([, first, second]) => {
+    const sync = createProject('echo /link >>.gitignore; mkdir out; touch out/local link');
+    await sync.run(first!);
+    takeMessages(sync);
+    await sync.run(second!);
+    expect(takeMessages(sync)).toContain('may be out of date');
+  });
+
+  test('is named by its writer, even if another command has ended meanwhile', async () => {
+    const sync = createProject('mkdir out; echo local >out/a');
+    await sync.run('echo 1 >out/a');
+    const prepared = await sync.request();
+    sync.shell('echo 2 >out/a', prepared.directory);
+    await sync.run(':', { busyLockPaths: [prepared.lockPath] });
+    takeMessages(sync);
+    await sync.request({ prepared });
+    expect(takeMessages(sync)).toContain('may be out of date');
+  });
+
+  test('is told from the copied files beside it', async () => {
+    const sync = createProject(
+      `printf 'logs/*\\n!logs/*.csv\\n' >>.gitignore; mkdir logs; touch logs/a.csv`,
+    );
+    await sync.run('echo 1 | tee logs/a.csv >logs/b');
+    expect(takeMessages(sync).match(/(?<=did not fetch ).*(?= from)/g)).toEqual(['logs/b']);
+    await sync.run('echo 2 >logs/a.csv');
+    expect(takeMessages(sync)).toBe('');
+  });
+
   test('is named by the next command if the fetch was interrupted', async () => {
     const sync = createProject('mkdir out; echo local >out/a');
     await sync.run('echo 1 >out/a');
