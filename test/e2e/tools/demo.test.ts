@@ -116,8 +116,9 @@ describe('npm run demo -- COMMAND', () => {
   });
 
   test('keeps the results of a conflict', { tags: ['rsync'] }, async () => {
+    // The project's path is in a file, because dsh would rewrite it in an argument.
     const { stderr } = await createUser().run(
-      `touch a; dsh --sync sh -c 'echo remote >a; echo local >"$0/a"' "$PWD"`,
+      `touch a; pwd >path; dsh --sync sh -c 'echo remote >a; echo local >"$(cat path)/a"'`,
     );
     const [directory] = /\/\S+\/conflicts\/my project[\w-]+/.exec(stderr) ?? [];
     expect(readFileSync(`${directory}/a`, 'utf8'), stderr).toBe('remote\n');
