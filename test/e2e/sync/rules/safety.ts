@@ -179,7 +179,7 @@ export const sequences: SyncCase[] = [
     eval "$(grep -o 'dshctl uninclude .*' ~/notice)" >&2; $S --sh 'echo 2 >results/r'; label local cat results/r
     dshctl uninclude results; label repeatedStatus echo $?`,
     { listed: '1', local: '1', repeatedStatus: '1' },
-    /results is no longer included; the nodes keep their files.*\n.*did not fetch results\/ from pod,.*\n.*results is not included/,
+    /results is no longer included; the nodes keep their files[^]*your results\/ may be out of date.*\n.*results is not included/,
   ],
   [
     'the named command continues from the real run instead of a local trial',
