@@ -63,8 +63,9 @@ export async function collectTests(filters) {
 /** @param {string} filter */
 function findEntries(filter) {
   const entries = listedTests.filter(({ file }) => file.includes(filter));
-  if (entries.length === 0)
+  if (entries.length === 0) {
     throw new Error(`${filter}: expected a file that tools/ci/test-list names`);
+  }
   return entries;
 }
 
