@@ -13,7 +13,9 @@ describe('dsh --sync in a cluster', { tags: syncTags }, () => {
     for (const host of ['pod', 'laptop']) await sudo(host, `cp ${shared}/${host}/* /usr/bin`);
     await addNodeJs();
     await run('dshctl up pod locked');
-    const countRestricted = async () => (await run('dshctl status | grep -c cannot-mount')).stdout;
+    // The rows of a node's GPUs have its state too.
+    const countRestricted = async () =>
+      (await run('dshctl status | grep -v /gpu | grep -c cannot-mount')).stdout;
     await vi.waitFor(async () => expect(await countRestricted()).toBe('2'), { timeout: 90_000 });
   });
 
