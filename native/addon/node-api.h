@@ -24,6 +24,7 @@ int napi_get_buffer_info(napi_env, napi_value buffer, void **data, size_t *lengt
 int napi_get_cb_info(napi_env, napi_callback_info, size_t *argc, napi_value *argv, napi_value *self,
                      void **data);
 int napi_get_value_int32(napi_env, napi_value value, int32_t *result);
+int napi_get_value_int64(napi_env, napi_value value, int64_t *result);
 int napi_is_buffer(napi_env, napi_value value, bool *result);
 int napi_set_element(napi_env, napi_value object, uint32_t index, napi_value value);
 int napi_set_named_property(napi_env, napi_value object, const char *name, napi_value value);

@@ -8,13 +8,14 @@
 #include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "descriptors.h"
 #include "node-api.h"
 
-/* The arguments of every function: a descriptor, then optionally a message, and then optionally a number. */
+/* The arguments of most functions: a descriptor, then optionally a message, and then optionally a number. */
 struct arguments {
 	int descriptor;
 	struct iovec message;
@@ -144,6 +145,27 @@ static napi_value sync_filesystem(napi_env env, napi_callback_info call)
 	return to_result(env, 0);
 }
 
+static napi_value set_modification_time(napi_env env, napi_callback_info call)
+{
+	napi_value values[3] = {0};
+	size_t count = 3;
+	napi_get_cb_info(env, call, &count, values, NULL, NULL);
+
+	void *path = NULL;
+	int64_t seconds = 0;
+	int32_t nanoseconds = 0;
+	napi_get_buffer_info(env, values[0], &path, NULL);
+	napi_get_value_int64(env, values[1], &seconds);
+	napi_get_value_int32(env, values[2], &nanoseconds);
+
+	struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = seconds, .tv_nsec = nanoseconds}};
+	while (utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW) < 0) {
+		if (errno != EINTR)
+			return to_result(env, errno);
+	}
+	return to_result(env, 0);
+}
+
 static void export_function(napi_env env, napi_value exports, const char *name, napi_callback callback)
 {
 	napi_value function = NULL;
@@ -163,5 +185,6 @@ __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_e
 	export_function(env, exports, "getPeerPath", get_peer_path);
 	export_function(env, exports, "flock", lock_file);
 	export_function(env, exports, "syncfs", sync_filesystem);
+	export_function(env, exports, "setModificationTime", set_modification_time);
 	return exports;
 }

@@ -26,6 +26,8 @@ export interface Addon {
   flock(descriptor: number, operation: number): number;
   /** Calls syncfs(2), which blocks. Returns 0 or an errno value. */
   syncfs(descriptor: number): number;
+  /** Calls utimensat(2) on a path that ends with NUL, and may block. Returns 0 or an errno value. */
+  setModificationTime(path: Buffer, seconds: number, nanoseconds: number): number;
 }
 
 let addon: Addon | undefined;

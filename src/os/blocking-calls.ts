@@ -1,6 +1,6 @@
 /**
- * Locks files and flushes filesystems. These calls block the whole process, on a dead mount forever,
- * so the agent, the daemon and the job service must not use them.
+ * Locks files, sets their times and flushes filesystems. These calls block the whole process, on a
+ * dead mount forever, so the agent, the daemon and the job service must not use them.
  */
 import { closeSync, openSync } from 'node:fs';
 import { constants } from 'node:os';
@@ -9,6 +9,7 @@ import { loadAddon } from './addon.ts';
 
 const LOCK_OPERATIONS = { shared: 1, exclusive: 2 };
 const LOCK_NB = 4;
+const SECOND_NS = 1_000_000_000n;
 
 /**
  * Waits for a flock(2) lock, which lasts until the descriptor is closed.
@@ -34,6 +35,21 @@ export function withLock<Value>(path: string, use: () => Value): Value {
 /** Takes an exclusive lock without waiting for other holders, and returns whether that succeeded. */
 export function tryLockFile(descriptor: number): boolean {
   return loadAddon().flock(descriptor, LOCK_OPERATIONS.exclusive | LOCK_NB) === 0;
+}
+
+/**
+ * Sets a modification time exactly, without following a link. Node.js takes times as floating-point
+ * numbers, which lose nanoseconds, and rounds them differently from version to version.
+ *
+ * @param timeNs The time since the epoch, which may be negative.
+ * @throws If the time cannot be set.
+ */
+export function setModificationTime(path: string, timeNs: bigint): void {
+  const fractionNs = ((timeNs % SECOND_NS) + SECOND_NS) % SECOND_NS;
+  const seconds = Number((timeNs - fractionNs) / SECOND_NS);
+  const terminatedPath = Buffer.from(`${path}\0`);
+  const errno = loadAddon().setModificationTime(terminatedPath, seconds, Number(fractionNs));
+  if (errno !== 0) throw new Error(`cannot set the time of ${path}: ${describeErrno(errno)}`);
 }
 
 /** Writes the pending changes of the filesystem that contains `path` to disk. Throws on failure. */

@@ -1,6 +1,6 @@
 /** Changes a target as `install-plan.ts` has decided. */
 import { lstatSync, mkdirSync, renameSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
-import { setModificationTime } from './file-times.ts';
+import { setModificationTime } from '../os/blocking-calls.ts';
 import { describeError } from '../os/system-error.ts';
 import type { BaseUpdate } from './base.ts';
 import {

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { lstatSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { setModificationTime } from '../../../src/project/file-times.ts';
+import { setModificationTime } from '../../../src/os/blocking-calls.ts';
 import { type Entry, listTree } from '../../../src/project/listing.ts';
 import { checkSizeLimit } from '../../../src/project/size-limit.ts';
 import { moveToTrash } from '../../../src/project/trash.ts';
@@ -53,14 +53,29 @@ test('a trash on another filesystem keeps contents, times and links', { tags: ['
   expect(parseLabels(shell(script, trash))).toEqual({ content: '1', link: 'a', time: '1000' });
 });
 
-test.each([1_700_000_000_123_456_000n, 1_700_000_000_123_457_000n, 1_700_000_000_123_456_789n, 5n])(
-  'a time of %d ns is set exactly',
-  (timeNs) => {
-    const root = createDirectory('touch a');
-    setModificationTime(`${root}/a`, timeNs);
-    expect(lstatSync(`${root}/a`, { bigint: true }).mtimeNs).toBe(timeNs);
-  },
-);
+test.each([
+  [1_700_000_000_123_456_000n, '1700000000.123456000'],
+  [1_700_000_000_123_456_789n, '1700000000.123456789'],
+  [4_102_444_800_000_000_001n, '4102444800.000000001'],
+  [5n, '0.000000005'],
+  [-1_250_000_000n, '-1.250000000'],
+])('a time of %d ns is set exactly', (timeNs, expected) => {
+  preloadAddon();
+  const root = createDirectory('touch -d @1000 é');
+  setModificationTime(`${root}/é`, timeNs);
+  expect(shell('stat -c %.9Y é', root)).toBe(expected);
+  expect(shell('stat -c %X é', root)).toBe('1000');
+});
+
+test('a time is not set through a link, and a failure names the file', () => {
+  preloadAddon();
+  const root = createDirectory('touch -d @1000 a; ln -s a l');
+  setModificationTime(`${root}/l`, 0n);
+  expect(shell('stat -c %Y a', root)).toBe('1000');
+  expect(() => setModificationTime(`${root}/missing`, 0n)).toThrow(
+    `cannot set the time of ${root}/missing: no such file or directory`,
+  );
+});
 
 test('the size limit is inclusive, and names the largest parts', ({ onTestFinished }) => {
   vi.stubEnv('DSH_SNAPSHOT_LIMIT', '2M');
