@@ -58,7 +58,7 @@ async function startCluster(): Promise<void> {
     .end('{"op":"about","id":1}\\n').pipe(process.stdout)`;
   const { pid, clusterFile } = JSON.parse(await read(`node <<'END'\n${about}\nEND`)).about;
   await read(`sed -i '/^h1\\b/s/$/ cpus=0/' ${clusterFile}; kill -HUP ${pid}`);
-  await waitForStatus(/^0 of 3 nodes usable/m);
+  await waitForStatus(/GPU free, 0 of 3 nodes usable/);
 }
 
 describe('nodes with limited abilities', {
@@ -166,7 +166,7 @@ describe('nodes with limited abilities', {
 
   // This test comes last, so that the others run while the next probe is due.
   test('the node that was fixed takes jobs without a restart', async () => {
-    await waitForStatus(/^1 of 3 nodes usable/m);
+    await waitForStatus(/GPU free, 1 of 3 nodes usable/);
     expect(await read('for i in 1 2 3; do dsh hostname; done')).toBe('h2\nh2\nh2\n');
     expect(await read('touch mine; dsh ls mine; dsh --no-mount -H h2 ls mine; echo $?')).toBe(
       'mine\n2\n',
