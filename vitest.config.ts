@@ -41,8 +41,8 @@ const nativeSetup = 'test/native/program.ts';
 // A distributed build is dsh's main use case, so these are the end-to-end tests that `npm test` runs.
 const buildTests = 'test/e2e/make/{build,forwarded-build}.test.ts';
 
-// These tests simulate hours of queueing, which takes a minute of CPU time on Node.js 20, so they
-// have a project of their own.
+// These tests simulate hours of queueing, which takes a minute of CPU time, so they have
+// a project of their own.
 const queueTests = [
   'test/unit/core/queue/gpu-sharing.test.ts',
   'test/unit/core/queue/scheduler.test.ts',

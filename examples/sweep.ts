@@ -1,5 +1,5 @@
 // Tries several learning rates at once, each on a free CPU of the cluster, and prints the best.
-// Usage: npx jiti sweep.ts
+// Usage: node sweep.ts
 import { run } from 'dsh-cluster';
 
 // Put your own program here. This one minimizes x² by gradient descent, and prints the loss.

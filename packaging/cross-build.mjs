@@ -3,7 +3,6 @@ import { mkdirSync } from 'node:fs';
 import { availableParallelism, machine } from 'node:os';
 import { execa } from 'execa';
 import { nativePrograms } from '../tools/build/native-programs.mjs';
-import { copySqliteAddon } from '../tools/build/sqlite-addon.mjs';
 
 /** @import { Architecture } from './architectures.mjs' */
 
@@ -19,12 +18,12 @@ export async function checkCompiler({ unameName, debianPackages }) {
 }
 
 /**
- * Compiles the programs in `build/ARCH`, and copies them and the SQLite addon to a new directory.
+ * Compiles the programs in `build/ARCH`, and copies them to a new directory.
  *
  * @param {Architecture} architecture
  * @param {string} target A directory `dist/ARCH`.
  */
-export async function crossBuild({ unameName, nodejsName }, target) {
+export async function crossBuild({ unameName }, target) {
   const directory = `build/${unameName}`;
   // The path is relative, because make would split an absolute one at its spaces.
   const settings = [`CC=${unameName}-linux-gnu-gcc`, 'STATIC=-static-pie', `BUILD=../${directory}`];
@@ -32,7 +31,6 @@ export async function crossBuild({ unameName, nodejsName }, target) {
   const env = unameName === machine() ? {} : { CFLAGS: '', CPPFLAGS: '', LDFLAGS: '' };
   await execa({ env })`make -s -j${availableParallelism()} -C native ${settings}`;
   await copyPrograms(directory, target, `${unameName}-linux-gnu-strip`);
-  copySqliteAddon(target, nodejsName, 'glibc');
 }
 
 /**

@@ -19,7 +19,7 @@ jobs:
     # The tests install Debian packages, and create namespaces and mounts. Their hosts are overlay
     # filesystems, whose upper layers cannot be on the container's own overlay.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --volume /tmp --volume /var/tmp
     env:
       FULL_SUITE: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
@@ -44,7 +44,7 @@ jobs:
     needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    container: node:24-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v5
         with:

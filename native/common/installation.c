@@ -26,8 +26,8 @@ enum { LOCK_DESCRIPTOR_MIN = 63 };
 /*
  * The option that disables the debugger port, which Node.js opens on SIGUSR1, and through which every local
  * user can run code. It names a multicast address, to which Linux never binds a TCP socket, so that opening
- * the port fails. The obvious remedies do not work: --disable-sigusr1 does not exist in Node.js 20, and a
- * signal handler in JavaScript would be installed too late.
+ * the port fails. The obvious remedies do not work: --disable-sigusr1 leaves the signal blocked, so that srun
+ * could not forward it, and a signal handler in JavaScript would be installed too late.
  */
 static char disable_debugger_option[] = "--inspect-port=[ff02::1]:0";
 

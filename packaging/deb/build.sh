@@ -14,11 +14,11 @@ chmod 755 "$stage"
 DESTDIR=$stage PREFIX=/usr packaging/install
 programs=$stage/usr/lib/dsh/dist/$(uname -m)
 find "$programs/" -type f -exec strip {} +
-runtime='libc6 (>= 2.28), libstdc++6, libgcc-s1 | libgcc1'
+runtime='libc6 (>= 2.28), libatomic1, libstdc++6, libgcc-s1 | libgcc1'
 if [ -h "$programs/node" ]; then
   # A shared-library Node.js cannot be shipped, so the package uses the distribution's.
   ln -sfn /usr/bin/node "$programs/node"
-  runtime='nodejs (>= 20.19)'
+  runtime='nodejs (>= 26)'
 fi
 # During an upgrade, dpkg deletes the old package's files even if they are in use. The package
 # therefore owns only this copy, from which postinst installs the version that actually runs.

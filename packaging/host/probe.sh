@@ -18,6 +18,7 @@ main() {
   report arch "$arch"
   report connection "${SSH_CONNECTION-}"
   report libc "$(getconf GNU_LIBC_VERSION 2>/dev/null)"
+  has_library libatomic.so.1 || report missing libatomic
   report uid "$(id -u)"
   if [ -n "$is_system" ]; then report_foreign_files; else check_private_directory; fi
   report_membership /etc/dsh
@@ -30,6 +31,11 @@ main() {
 }
 
 report() { printf 'dsh-%s %s\n' "$1" "$2"; }
+
+# Succeeds unless the dynamic loader complains that it cannot find the library $1.
+has_library() {
+  ! LD_PRELOAD=$1 env true 2>&1 | grep -qF "$1"
+}
 
 # The daemon's socket is in the temporary directory, wherever the programs are.
 check_private_directory() {

@@ -3,8 +3,7 @@ import type { Readable, Writable } from 'node:stream';
 
 /** What follows the command: its arguments, the options, or both. */
 export type CommandParameters<Options> =
-  | [options?: Options]
-  | [args: readonly string[], options?: Options];
+  [options?: Options] | [args: readonly string[], options?: Options];
 
 /** The options that every function accepts. */
 export interface ProcessOptions {

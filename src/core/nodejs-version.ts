@@ -1,9 +1,9 @@
 /** Decides which Node.js builds can run dsh, and which can be copied to another host. */
 
 /** The oldest supported Node.js. It must match `engines` in package.json. */
-export const NODE_VERSION_MIN = '20.19';
+export const NODE_VERSION_MIN = '26';
 
-/** Compares dotted versions such as `v20.19.2` and `2.28`. Returns false if `version` is malformed. */
+/** Compares dotted versions such as `v26.1.0` and `2.28`. Returns false if `version` is malformed. */
 export function isVersionAtLeast(version: string, minimum: string): boolean {
   const [major = NaN, minor = NaN] = version.replace(/^v/, '').split('.').map(Number);
   const [minMajor = 0, minMinor = 0] = minimum.split('.').map(Number);

@@ -2,8 +2,7 @@
 
 /** A value, or a one-line reason for the failure. */
 export type Result<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
 /**
  * Returns the result of `action`, or undefined if it throws.

@@ -39,7 +39,7 @@ export function serveConnection(
   channelTask?: number,
 ): void {
   const splitter = createLineSplitter(JOB_REQUEST_BYTES_MAX);
-  input.on('data', (chunk) => {
+  input.on('data', (chunk: Buffer) => {
     for (const line of splitter.push(chunk)) {
       void serveRequest(service, output, parseJson(line), channelTask);
     }

@@ -1,7 +1,7 @@
 /** Opens the job database, migrates its schema, and reserves the space that a full disk would deny. */
 import { existsSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
 import { orUndefined } from '../core/result.ts';
-import { type Database, openDatabase } from './sqlite.ts';
 
 /**
  * The schema migrations. Entry N upgrades version N, which `user_version` holds. Never edit an
@@ -41,8 +41,8 @@ const ERASURE_SUFFIX = '-erase';
  *
  * @throws If it is damaged, or a newer version of dsh has written it.
  */
-export function openJobDatabase(path: string): Database {
-  const database = openDatabase(path);
+export function openJobDatabase(path: string): DatabaseSync {
+  const database = new DatabaseSync(path);
   // In exclusive mode, SQLite needs no shared memory file, and so can read on a full disk.
   database.exec(`PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
     PRAGMA wal_autocheckpoint = 128; PRAGMA temp_store = MEMORY; PRAGMA foreign_keys = ON;
@@ -58,7 +58,7 @@ export function openJobDatabase(path: string): Database {
 }
 
 /** Calls `write` in a transaction, which is durable when this function returns. */
-export function transact(database: Database, write: () => void): void {
+export function transact(database: DatabaseSync, write: () => void): void {
   database.exec('BEGIN');
   try {
     write();
@@ -75,7 +75,7 @@ export function transact(database: Database, write: () => void): void {
  *
  * @throws If the disk is full.
  */
-export function reserveSpace(database: Database, path: string): void {
+export function reserveSpace(database: DatabaseSync, path: string): void {
   const freeBytes = readPragma(database, 'freelist_count') * PAGE_BYTES;
   if (freeBytes > RESERVE_BYTES / 2 && statSync(`${path}-wal`).size > RESERVE_BYTES) return;
   transact(database, () =>
@@ -104,7 +104,7 @@ export function requestErasure(path: string): void {
  * itself, `secure_delete` has overwritten those. This waits while the disk is nearly full, because
  * the log's reserve could not be restored.
  */
-export function eraseIfRequested(database: Database, path: string): void {
+export function eraseIfRequested(database: DatabaseSync, path: string): void {
   const { bsize, bavail, blocks } = statfsSync(path);
   const isNearlyFull = blocks > 0 && bavail * bsize < 3 * RESERVE_BYTES;
   if (isNearlyFull || !existsSync(path + ERASURE_SUFFIX)) return;
@@ -113,6 +113,6 @@ export function eraseIfRequested(database: Database, path: string): void {
   rmSync(path + ERASURE_SUFFIX);
 }
 
-function readPragma(database: Database, name: string): number {
+function readPragma(database: DatabaseSync, name: string): number {
   return (database.prepare(`PRAGMA ${name}`).get() as Record<string, number>)[name]!;
 }

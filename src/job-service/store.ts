@@ -2,6 +2,7 @@
  * The job store: the database, and a cache that holds at least all unfinished jobs. Tasks change in
  * the cache, and `commit` writes all changes in one transaction.
  */
+import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import { dirname } from 'node:path';
 import { formatId, isTaskFinished, type Job, type Task } from '../core/detached/job.ts';
 import type { JobServiceRequest, Launch } from '../core/wire/job-service.ts';
@@ -14,15 +15,14 @@ import {
   toErasableJson,
   transact,
 } from './database.ts';
-import type { Database } from './sqlite.ts';
 
 /** The jobs of one user on one submitting node. */
 export class JobStore {
   /** The jobs that were handed over to other nodes, by `formatId`. */
   readonly copies: Map<string, Job>;
   readonly #path: string;
-  readonly #database: Database;
-  readonly #statements = new Map<string, ReturnType<Database['prepare']>>();
+  readonly #database: DatabaseSync;
+  readonly #statements = new Map<string, StatementSync>();
   readonly #cache = new Map<number, Job>();
   /**
    * The unfinished jobs, and possibly some that have finished since the last call of

@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
  * architecture.
  */
 export function findNativeProgram(
-  name: 'dsh' | 'dsh-addon.node' | 'dsh-files' | 'dsh-node' | 'dsh-transport' | 'sqlite.node',
+  name: 'dsh' | 'dsh-addon.node' | 'dsh-files' | 'dsh-node' | 'dsh-transport',
 ): string {
   return join(dirname(process.argv[1]!), machine(), name);
 }

@@ -52,9 +52,7 @@ export interface StartState {
 
 /** A line on the program's stdout. The last one for each request is `done` or `error`. */
 export type SyncEvent =
-  | { readonly kind: Severity; readonly message: string }
-  | UnexpectedErrorEvent
-  | SyncOutcome;
+  { readonly kind: Severity; readonly message: string } | UnexpectedErrorEvent | SyncOutcome;
 
 /** The stack of an unexpected error, for the agent's log. */
 interface UnexpectedErrorEvent {

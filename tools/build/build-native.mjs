@@ -11,7 +11,6 @@ import { writeDigest } from './digest.mjs';
 import { copyLicenses } from './licenses.mjs';
 import { nativePrograms } from './native-programs.mjs';
 import { projectDirectory } from './process.mjs';
-import { copySqliteAddon } from './sqlite-addon.mjs';
 
 // If a parent make has already set the number of jobs, inherit it.
 const jobsOption = process.env.MAKEFLAGS?.includes('-j') ? [] : [`-j${availableParallelism()}`];
@@ -32,5 +31,4 @@ symlinkSync(process.execPath, `${target}/node.new`);
 renameSync(`${target}/node.new`, `${target}/node`);
 
 copyLicenses();
-copySqliteAddon(target);
 writeDigest(projectDirectory);

@@ -22,8 +22,6 @@ export function ensureNpmPackages() {
   const argv = ['npm', 'install', '--no-save', '--ignore-scripts', '--loglevel=error'];
   // This is not in .npmrc, where it would be relative to the directory in which the user runs npm.
   argv.push('--cache=build/npm-cache');
-  // npm rejects the SQLite addon on other architectures, where dsh uses `node:sqlite` instead.
-  if (!['x64', 'arm64'].includes(process.arch)) argv.push('--force');
   log(`installing npm packages: ${argv.join(' ')}`);
   // `npm pack` prints its result on stdout, and passes its options on in the environment.
   const env = { ...process.env, npm_config_dry_run: 'false' };

@@ -22,23 +22,11 @@ if (problems.length > 0) process.exit(1);
  * @param {string} version
  */
 function checkNodeVersion(version) {
-  if (engines.node.split(' || ').some((range) => satisfiesRange(version, range))) return '';
-  const wanted = (engines.node.match(/[\d.]+/g) || []).join(', ');
-  return `Node.js ${version} cannot build dsh: get ${wanted} or later from https://nodejs.org/en/download`;
+  const minimum = Number(engines.node.replace('>=', ''));
+  if (parseInt(version, 10) >= minimum) return '';
+  return `Node.js ${version} cannot build dsh: get ${minimum} or later from https://nodejs.org/en/download`;
 }
 exports.checkNodeVersion = checkNodeVersion;
-
-/**
- * Returns whether a version satisfies a semver range of the form `^20.19` or `>=24`.
- * @param {string} version
- * @param {string} range
- */
-function satisfiesRange(version, range) {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  const [minMajor = 0, minMinor = 0] = (range.match(/\d+/g) || []).map(Number);
-  if (major === minMajor) return minor >= minMinor;
-  return major > minMajor && range.startsWith('>=');
-}
 
 function checkCompiler() {
   const compiler = `${process.env.CC || 'cc'} -E -include stdio.h -x c /dev/null`;

@@ -44,7 +44,6 @@ const stepsByMode = {
     sim,
     coverage: { command: 'vitest run --project unit --project queues --coverage' },
     valgrind: { command: 'sh native/check-valgrind.sh', requirements: ['valgrind'] },
-    nodejs: { command: 'sh tools/ci/test-newest-nodejs.sh', requirements: ['conda:nodejs'] },
     vitest: { command: 'env DSH_TEST_SANITIZED=1 vitest run' },
   },
 };

@@ -1,6 +1,6 @@
 /** Ends a lab with the process that started it, even if that process is killed with SIGKILL. */
 import { spawn } from 'node:child_process';
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import { type ProcessIdentity, readProcess } from './process-table.ts';
 import { projectDirectory } from './project-paths.ts';
 
@@ -21,6 +21,6 @@ export function startWatchdog(directory: string): ProcessIdentity | undefined {
     detached: true,
   });
   shell.unref();
-  (shell.stdin as Socket).unref();
+  if (shell.stdin instanceof Socket) shell.stdin.unref();
   return readProcess(shell.pid!);
 }

@@ -14,7 +14,7 @@ const platform = machine() === 'x86_64' ? 'linux-64' : `linux-${machine()}`;
 /** @type {Readonly<Record<string, string>>} */
 const packagesByEnvironment = {
   // A shared-library build, unlike those from nodejs.org.
-  nodejs: 'nodejs=24',
+  nodejs: 'nodejs=26',
   actionlint: 'actionlint',
   make: 'make=4.4',
   'oldest-toolchain': `gcc_impl_${platform}=10 sysroot_${platform}=2.28 kernel-headers_${platform}=4.18`,

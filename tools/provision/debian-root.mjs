@@ -20,7 +20,7 @@ import {
 import { extname } from 'node:path';
 import { projectDirectory, readOutput, run, log } from '../build/process.mjs';
 
-const basePackages = ['openssh-server', 'iproute2', 'uidmap'];
+const basePackages = ['openssh-server', 'iproute2', 'libatomic1', 'uidmap'];
 // systemd-tmpfiles is included because it cleans /tmp on most systems.
 const buildPackages = ['gcc', 'libc6-dev', 'make', 'systemd-standalone-tmpfiles'];
 // Common developer tools (`test/fixtures/everyday-commands.txt`).

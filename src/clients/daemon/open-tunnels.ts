@@ -48,7 +48,7 @@ export function openTunnels(socketPath: string, options: TunnelOptions): Promise
   let runningTunnels = 0;
 
   socket.write(encodeTunnelLine('query', formatLoginKey(options)));
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     for (const line of splitter.push(chunk)) {
       const [keyword, destination = ''] = decodeTunnelLine(line) ?? [];
       if (keyword !== 'open' || destination === '' || destination.startsWith('-')) continue;

@@ -110,7 +110,7 @@ function exchange(
     const socket = connect({ path, ...(signal && { signal }) }, () => {
       response = '';
     });
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       const lines = splitter.push(chunk);
       response = lines[0] ?? '';
       if (response) socket.destroy();

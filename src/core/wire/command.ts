@@ -226,7 +226,7 @@ export function editCommandText(
 ): Uint8Array {
   const view = new DataView(command.buffer, command.byteOffset, command.byteLength);
   const fields: Uint8Array[] = [];
-  for (let at = 0; at < command.byteLength; ) {
+  for (let at = 0; at < command.byteLength;) {
     const tag = view.getUint16(at);
     const field = command.subarray(at, at + FIELD_HEADER_BYTES + view.getUint32(at + 2));
     at += field.byteLength;

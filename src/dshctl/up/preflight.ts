@@ -156,6 +156,7 @@ function planNewInstall(facts: ProbedHost['facts']): InstallPlan {
       .map(splitFirstWord)
       .map(([version, path]) => ({ version, path })),
     libc: first('libc'),
+    hasLibatomic: !facts('missing').includes('libatomic'),
     canSend: canSendNodejs(architecture) && !process.env['DSH_NODEJS'],
     localVersion: process.version,
   });

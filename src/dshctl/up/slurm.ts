@@ -70,7 +70,7 @@ export async function startSlurmStep(
     throw new Error(outputOrExit.all?.trim().split('\n').at(-1) || exitReason);
   } finally {
     clearTimeout(timer);
-    step.unref();
+    step.nodeChildProcess.unref();
     step.stdout.destroy();
     step.stderr.destroy();
   }

@@ -22,7 +22,8 @@ const ETAG_CHARACTERS = 22;
 export function createStaticRoutes(directory: string): Hono {
   const page = new Hono();
   if (!existsSync(join(directory, 'index.html'))) {
-    return page.get('/', () => errorResponse(404, 'the web page is not built; run npm run build'));
+    page.get('/', () => errorResponse(404, 'the web page is not built; run npm run build'));
+    return page;
   }
   for (const name of readdirSync(directory).filter((each) => !each.endsWith('.gz'))) {
     const paths = name === 'index.html' ? ['/', '/index.html'] : [`/${name}`];

@@ -129,7 +129,7 @@ function acceptConnection(state: TunnelState, socket: Socket): void {
   state.openTunnels.add(tunnel);
   writeOrDrop(socket, encodeTunnelLine('node', state.self));
 
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     for (const line of splitter.push(chunk)) {
       if (!socket.destroyed) handleLine(state, tunnel, line);
     }

@@ -63,7 +63,7 @@ export class ControlConnection {
     });
 
     handlers.onOpen(client);
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       this.#bufferedLines.push(...this.#splitter.push(bytes));
       this.#handleLines();
     });

@@ -88,7 +88,7 @@ describe('a project that depends on dsh-cluster', {
   });
 
   test('sweep.ts finds the best rate', async () => {
-    const { status, stdout, stderr } = await sh('npx jiti sweep.ts');
+    const { status, stdout, stderr } = await sh('node sweep.ts');
     expect(status, stderr).toBe(0);
     // Each of the three steps halves x.
     expect(stdout).toContain('rate 0.25: loss 0.015625 on h2\n');

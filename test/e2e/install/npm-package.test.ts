@@ -44,7 +44,7 @@ describe('on a bare host', {
     fresh = await startFreshHosts(['h1', 'h2'], { otherReleaseHost: 'h1' });
     // As with nvm, only the user's PATH leads to Node.js.
     await installNodeJs(fresh, 'h1', '/opt/node');
-    const tools = ['pnpm', 'typescript', '@typescript', '@types/node', 'undici-types'];
+    const tools = ['@pnpm', 'typescript', '@typescript', '@types/node', 'undici-types'];
     await inProject`cp -R --parents ${tools.map((name) => `node_modules/${name}`)} ${fresh.shared}`;
     copyFileSync(packed, `${fresh.shared}/dsh.tgz`);
     writeFileSync(`${fresh.shared}/main.mts`, program);
@@ -60,7 +60,7 @@ describe('on a bare host', {
       `set -e; cd "$(mktemp -d ~/'a project.XXX')"; cp ${fresh.shared}/{dsh.tgz,main.mts} .
       export PATH=/opt/node/bin:$PWD/bin:$PATH DSH_AGENT=$(mktemp -d)/agent
       export npm_config_offline=true npm_config_audit=false npm_config_update_notifier=false
-      tools=${fresh.shared}/node_modules; pnpm() { node $tools/pnpm/bin/pnpm.cjs "$@"; }
+      tools=${fresh.shared}/node_modules; pnpm() { $tools/@pnpm/exe.linux-${process.arch}/pnpm "$@"; }
       ${script}`,
       { user: 'anna' },
     );

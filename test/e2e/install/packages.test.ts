@@ -122,11 +122,10 @@ describe('an installation', { tags: ['openssh-server'] }, () => {
     const root = `${directory}/npm/lib/node_modules/dsh-cluster`;
     await expectToWork(`${directory}/npm/bin`, root);
     expectLicenses(`${root}/dist/licenses`);
-    await run('node', '-e', '0', '-r', `${root}/dist/${machine()}/sqlite.node`);
     expect(existsSync(`${root}/node_modules`), 'the libraries are bundled').toBe(false);
     // Simulates nvm, which keeps Node.js in npm's prefix.
-    writeFileSync(`${directory}/npm/bin/node`, '#!/bin/sh\necho v24.0.0\n', { mode: 0o755 });
-    expect(await run(`${directory}/npm/bin/dshctl`)).toBe('v24.0.0\n');
+    writeFileSync(`${directory}/npm/bin/node`, '#!/bin/sh\necho v26.0.0\n', { mode: 0o755 });
+    expect(await run(`${directory}/npm/bin/dshctl`)).toBe('v26.0.0\n');
     rmSync(`${directory}/npm/bin/node`);
     await run('npm', 'uninstall', '--silent', '--global', ...options, 'dsh-cluster');
     expect(await run('find', `${directory}/npm`, '-not', '-type', 'd')).toBe('');
@@ -205,8 +204,7 @@ describe('on a fresh host', {
       printf bbbbbbbbbbbb >next/usr/lib/dsh-cluster/dist/digest
       dpkg-deb -Znone --build next next.deb >/dev/null
       dpkg -i ${fresh.shared}/dsh.deb >/dev/null; old=$(readlink -f /usr/lib/dsh)
-      /usr/lib/dsh/dist/*/node -e 0 -r /usr/lib/dsh/dist/*/sqlite.node &&
-        ls /usr/share/doc/dsh-cluster/licenses/ | grep -c ^LICENSE
+      ls /usr/share/doc/dsh-cluster/licenses/ | grep -c ^LICENSE
       coproc runner { exec setpriv --reuid=anna dshexec --serve; }; read -rn1 <&\${runner[0]}
       dpkg -i next.deb >/dev/null; readlink /usr/lib/dsh; $old/bin/dshctl --version
       kill $runner_PID; wait
@@ -242,7 +240,7 @@ test('a Debian package built with a shared-library Node.js depends on nodejs', {
   const node = `${condaPrefix('nodejs')}/bin/node`;
   const file = (await run('make', '-s', 'deb', `DSH_NODEJS=${node}`)).trim();
   expect(await run('dpkg-deb', '--field', file, 'Depends')).toBe(
-    'openssh-client, nodejs (>= 20.19)\n',
+    'openssh-client, nodejs (>= 26)\n',
   );
   expect(await run('dpkg-deb', '--contents', file)).toContain('/node -> /usr/bin/node\n');
 });

@@ -25,7 +25,6 @@ import {
   expectHardenedObject,
   expectLicenses,
   nativePrograms,
-  readElf,
 } from '../../fixtures/release-checks.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
@@ -33,7 +32,7 @@ const root = createTemporaryDirectory();
 const inProject = execa({ cwd: projectDirectory });
 const inRelease = execa({ cwd: `${root}/release`, shell: true });
 const license = 'Copyright Node.js contributors, and those of its libraries\n';
-const [x64, arm64] = ['node-v24.1.0-linux-x64.tar.gz', 'node-v24.1.0-linux-arm64.tar.gz'];
+const [x64, arm64] = ['node-v26.1.0-linux-x64.tar.gz', 'node-v26.1.0-linux-arm64.tar.gz'];
 
 function fakeNode(tarball: string): string {
   return `#!/bin/sh\n# ${tarball}\nexec '${process.execPath}' "$@"\n`;
@@ -113,11 +112,6 @@ describe('the release archive', {
       'dist/aarch64/dsh',
       'dist/x86_64/dsh',
     ]);
-  });
-
-  test('has the SQLite addon for each architecture', () => {
-    expect(readElf('--file-header', `${dist}/x86_64/sqlite.node`)).toContain('X86-64');
-    expect(readElf('--file-header', `${dist}/aarch64/sqlite.node`)).toContain('AArch64');
   });
 
   test('has the licenses, including that of Node.js from the tarball', () => {

@@ -39,8 +39,7 @@ async function failToAddH2(environment = ''): Promise<string | undefined> {
   return /^h1 .*\nh2 +FAILED: (.*)\nfailed on 1 of 2 hosts: h2\n$/.exec(stdout)?.[1];
 }
 
-const fix =
-  'install Node.js 20.19 or later on the host, or set DSH_NODEJS to its path on that host';
+const fix = 'install Node.js 26 or later on the host, or set DSH_NODEJS to its path on that host';
 
 describe('a self-contained Node.js', { tags }, () => {
   beforeAll(async () => {
@@ -51,6 +50,22 @@ describe('a self-contained Node.js', { tags }, () => {
 
   test('is not copied if DSH_NODEJS names another one, even one that is missing', async () => {
     expect(await failToAddH2('DSH_NODEJS=/no/node')).toBe(`/no/node does not run; ${fix}`);
+  });
+
+  test('is neither copied to a host without libatomic nor installed there', async () => {
+    const library = `/usr/lib/${machine()}-linux-gnu/libatomic.so.1`;
+    const advice = 'as root, run: apt-get install libatomic1 (or dnf install libatomic)';
+    await fresh.run('h2', `mv ${library} /root`);
+    try {
+      expect(await failToAddH2()).toBe(
+        `the host lacks libatomic.so.1, which Node.js needs; ${advice}`,
+      );
+      await expect(fresh.install('h2', user)).rejects.toThrow(
+        `No such file or directory; ${advice}`,
+      );
+    } finally {
+      await fresh.run('h2', `mv /root/libatomic.so.1 ${library}; rm -rf ~${user}/dsh-*`);
+    }
   });
 
   test('is copied to a host without Node.js, which then runs a build', async () => {
@@ -89,7 +104,7 @@ describe('a shared-library Node.js', { tags: [...tags, 'conda:nodejs'] }, () => 
 
   test.each([
     ['is missing', '', 'Node.js is not on the PATH of a non-interactive login'],
-    ['is too old', 'echo v18.20.4', '/usr/bin/node is Node.js v18.20.4, which is too old'],
+    ['is too old', 'echo v24.16.0', '/usr/bin/node is Node.js v24.16.0, which is too old'],
     ['is broken', 'exit 127', '/usr/bin/node does not run'],
   ])(
     "makes dshctl up fail with a one-line error if the host's Node.js %s",

@@ -49,7 +49,7 @@ describe('a job that was handed over', {
   test('is listed once, without internal commands or further logins', async () => {
     await handOver('--array 1-5%1 sh train');
     expect(await sh('dshctl jobs')).toMatch(/^h2:1_.* sh train/m);
-    await expect.poll(list, patience).toEqual(unfinished);
+    await expect.poll(() => list(), patience).toEqual(unfinished);
     const logins = countLogins();
     expect(await sh('dshctl logs h2:1_2')).toBe('task 2');
     await sh('dshctl drain h2');
@@ -69,7 +69,7 @@ describe('a job that was handed over', {
     await laptop.mend();
     await sh(`until grep -qs 'h2:1_3.*sh train' ~/screen && printf q; do sleep 0.2; done |
       TERM=xterm script -qfc 'stty cols 160 rows 40; dshctl top' ~/screen`);
-    await expect.poll(list, patience).toEqual(unfinished);
+    await expect.poll(() => list(), patience).toEqual(unfinished);
   });
 
   test('is the only job that its node counts', async () => {
@@ -84,7 +84,7 @@ describe('a job that was handed over', {
     await sh(
       'mv /var/tmp/dsh-$UID/jobs ~/old; rm -r ~/old; while pgrep dsh-job-service; do sleep 0.2; done',
     );
-    await expect.poll(list, patience).toEqual(unfinished);
+    await expect.poll(() => list(), patience).toEqual(unfinished);
   });
 
   test("is on the laptop's page, with its progress", { tags: ['chromium'] }, async () => {
@@ -109,11 +109,11 @@ describe('a job that was handed over', {
     const local = await sh('dsh --detach -H h1 sleep 600');
     await fresh.lab.host('h2').disconnect();
     await expect
-      .poll(list, patience)
+      .poll(() => list(), patience)
       .toEqual([`${local} running`, 'h2:1_3 stale', 'h2:1_[4-5%1] stale']);
     await fresh.lab.host('h2').reconnect();
     await sh(`dshctl kill ${local}`);
-    await expect.poll(list, patience).toEqual(unfinished);
+    await expect.poll(() => list(), patience).toEqual(unfinished);
   });
 
   test('is selected by wait --all, and by rerun --failed in its directory', async () => {
@@ -129,9 +129,9 @@ describe('a job that was handed over', {
   test('is selected by kill --all, along with detached and foreground jobs', async () => {
     const ids = [await handOver('sleep 600'), await sh('dsh --detach -H h1 sleep 600')];
     await sh('dsh -H h2 sleep 600 </dev/null &>/dev/null &');
-    await expect.poll(list, patience).toHaveLength(3);
+    await expect.poll(() => list(), patience).toHaveLength(3);
     await sh('dshctl kill --all');
-    await expect.poll(list, patience).toEqual([]);
+    await expect.poll(() => list(), patience).toEqual([]);
     for (const id of ids) expect(await list('--finished')).toContain(`${id} canceled`);
   });
 

@@ -47,7 +47,7 @@ test('daemons keep serving other clients while one sends random requests', async
   const endMs = performance.now() + SECONDS * 1000;
   const fuzzers = names.map((name, index) => sendRandomRequests(name, testSeed + index, endMs));
   const op = 'place';
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     isOver = performance.now() > endMs;
     for (const name of names) {
       const response = sendControlRequest(lab.host(name).socket, {
@@ -84,7 +84,7 @@ async function sendRandomRequests(
   const errors: ControlReply[] = [];
   const splitter = createLineSplitter(REPLY_BYTES_MAX);
   const socket = connect(lab.host(name).socket);
-  socket.on('data', (bytes) => {
+  socket.on('data', (bytes: Buffer) => {
     const lines = splitter.push(bytes).filter((line) => line.startsWith('{"op":"error"'));
     errors.push(...lines.map((line) => JSON.parse(line) as ControlReply));
   });

@@ -207,7 +207,7 @@ describe('export statements for a shell', () => {
   test('preserve arbitrary values', async () => {
     const text = fc.string({ unit: 'binary' }).filter((each) => !each.includes('\0'));
     await fc.assert(
-      fc.asyncProperty(fc.array(text, { maxLength: 100 }), async (texts) => {
+      fc.property(fc.array(text, { maxLength: 100 }), async (texts) => {
         const lines = texts.map(
           (each) => formatExports({ V: each }) + String.raw`printf '%s\0' "$V"`,
         );

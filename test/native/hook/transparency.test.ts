@@ -1,7 +1,7 @@
 /** Tests that neither a Makefile nor its recipes can tell dsh-make from make, and tests dsh-make's own options. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { makeVersions } from '../../fixtures/make-versions.ts';
 import { readElf } from '../../fixtures/release-checks.ts';
@@ -69,7 +69,7 @@ function defineTests(pathPrefix: string): void {
     const rest = fc.array(fc.constantFrom(...plain, '"d\\te"', '~', '!', '#', '-', '@'), {
       maxLength: 6,
     });
-    const commands = fc.sample(fc.tuple(program, rest), 150);
+    const commands = await fc.sample(fc.tuple(program, rest), { numRuns: 150 });
     await expectSameResult(
       `all:\n${commands.map(([name, pieces]) => `\t-${name} ${pieces.join('')}z\n`).join('')}`,
     );

@@ -62,8 +62,8 @@ const mutated = fc
   });
 
 describe('the decoders', () => {
-  it(`survive ${INPUTS} mutated inputs`, () => {
-    replayInputs('frames', fc.sample(mutated, INPUTS));
+  it(`survive ${INPUTS} mutated inputs`, async () => {
+    replayInputs('frames', await fc.sample(mutated, { numRuns: INPUTS }));
   });
 
   it('survive their fuzzing corpus', () => {

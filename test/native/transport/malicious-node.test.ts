@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 import { findNativeProgram } from '../program.ts';
@@ -89,7 +89,7 @@ test('no sequence of packets crashes the local end', async () => {
     ack: fc.oneof({ arbitrary: fc.constant(0), weight: 9 }, fc.nat(60)),
     payload: fc.uint8Array({ maxLength: 8 }),
   });
-  const property = fc.asyncProperty(fc.array(packet), async (packets) => {
+  const property = fc.property(fc.array(packet), async (packets) => {
     const { status, stderr } = await attack(packets);
     expect(status === 0 || stderr.endsWith(violation.stderr), stderr).toBe(true);
   });

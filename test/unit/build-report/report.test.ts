@@ -1,5 +1,5 @@
 /** Tests the status line, the summary and the trace that a build log results in. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   applyEvent,
@@ -52,8 +52,8 @@ const builds = fc
     ),
   );
 
-test('the status line fits into any width', () => {
-  fc.assert(
+test('the status line fits into any width', async () => {
+  await fc.assert(
     fc.property(
       builds,
       fc.nat(120),
@@ -62,8 +62,8 @@ test('the status line fits into any width', () => {
   );
 });
 
-test('a trace has every command, and no overlap within a thread', () => {
-  fc.assert(
+test('a trace has every command, and no overlap within a thread', async () => {
+  await fc.assert(
     fc.property(builds, (build) => {
       const slices = createTrace(build).traceEvents.filter((event) => 'ts' in event);
       const ends = new Map<string, number>();

@@ -53,7 +53,7 @@ test('follows chains of links, also to files that do not exist, and notices new 
   link('dotfiles/config/systemd/user/a.service', `${home}/units/a`);
   link('.ssh/id_work', '../keys/work');
   await expect
-    .poll(findRules)
+    .poll(() => findRules())
     .toEqual(
       expect.arrayContaining([
         'read-only ~/dotfiles/bashrc',

@@ -8,14 +8,14 @@ import {
   readFileSync,
   writeFileSync,
 } from 'node:fs';
-import fc from 'fast-check';
+import { DatabaseSync } from 'node:sqlite';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { listTasks } from '../../../src/core/detached/job.ts';
 import { validate } from '../../../src/core/schema.ts';
 import { requestSchema } from '../../../src/core/wire/job-service.ts';
 import { migrations } from '../../../src/job-service/database.ts';
 import { removeExpired } from '../../../src/job-service/retention.ts';
-import { openDatabase } from '../../../src/job-service/sqlite.ts';
 import { JobStore } from '../../../src/job-service/store.ts';
 import { getLogDirectory } from '../../../src/clients/jobs/job-log.ts';
 import { toJobReport } from '../../../src/clients/jobs/job-reports.ts';
@@ -28,7 +28,7 @@ const directory = createTemporaryDirectory();
 const launch = { arguments: [], environment: [], directory: '/', umask: 0, nice: 0, limits: [] };
 
 function openStore(name: string, sql = ''): JobStore {
-  const database = openDatabase(`${directory}/${name}`);
+  const database = new DatabaseSync(`${directory}/${name}`);
   database.exec(sql);
   database.close();
   return new JobStore(`${directory}/${name}`);
@@ -124,7 +124,7 @@ test.for([
 
 test('erases the environment of a deleted job, wherever SQLite has moved it', {
   tags: ['slow'],
-}, () => {
+}, async () => {
   const jobs = fc.array(
     fc.record({ bytes: fc.oneof(fc.nat(600), fc.nat(6000)), round: fc.nat(5) }),
     {
@@ -155,7 +155,7 @@ test('erases the environment of a deleted job, wherever SQLite has moved it', {
       expect(found.filter((index) => all[index]!.round <= round)).toEqual([]);
     }
   });
-  fc.assert(property, { numRuns: 30, endOnFailure: true });
+  await fc.assert(property, { numRuns: 30, endOnFailure: true });
 });
 
 test('the next service erases what a killed one has deleted', () => {

@@ -1,6 +1,6 @@
 /** Tests the small operations on a project's files: what may be sent, the trash, times and the size limit. */
 import { execFileSync } from 'node:child_process';
-import { lstatSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { setModificationTime } from '../../../src/os/blocking-calls.ts';
 import { type Entry, listTree } from '../../../src/project/listing.ts';

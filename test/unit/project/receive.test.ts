@@ -3,9 +3,9 @@
  * expected results are the difference between the job's files and the submitted ones.
  */
 import * as fs from 'node:fs';
-import fc from 'fast-check';
+import { DatabaseSync } from 'node:sqlite';
+import * as fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
-import { openDatabase } from '../../../src/job-service/sqlite.ts';
 import { readDigests } from '../../../src/project/listing.ts';
 import { preloadAddon } from '../../fixtures/addon.ts';
 import { type Fetch, World } from '../../fixtures/fetch-world.ts';
@@ -71,7 +71,7 @@ const options = { tags: ['slow', 'rsync'], timeout: 60_000 + RUNS * 2000 };
 test('several fetches equal one at the end', options, async () => {
   let removedCount = 0;
   const events = listOf(jobEdits, jobEdits, fetches);
-  const property = fc.asyncProperty(setups, events, async (submitted, history) => {
+  const property = fc.property(setups, events, async (submitted, history) => {
     const world = new World(submitted);
     for (const event of history) {
       if (event.type === 'fetch') await fetchSafely(world, event, new Set());
@@ -90,7 +90,7 @@ test('several fetches equal one at the end', options, async () => {
 
 test('no local edit is lost, and every result arrives or conflicts', options, async () => {
   const events = listOf(jobEdits, jobEdits, fetches, fetches, localEdits);
-  const property = fc.asyncProperty(setups, events, async (submitted, history) => {
+  const property = fc.property(setups, events, async (submitted, history) => {
     const world = new World(submitted);
     const userContents = new Set<string>();
     const editedNames = new Set<string>();
@@ -132,7 +132,7 @@ const databaseSteps = fc.array(
 function countRows({ root, results }: World): number {
   const copy = fs.mkdtempSync(`${root}/copy-`);
   fs.cpSync(results, copy, { recursive: true });
-  const database = openDatabase(`${copy}/db`);
+  const database = new DatabaseSync(`${copy}/db`);
   expect(database.prepare('pragma integrity_check').all()).toEqual([{ integrity_check: 'ok' }]);
   const rows = database.prepare('select rowid from t').all();
   database.close();
@@ -140,35 +140,29 @@ function countRows({ root, results }: World): number {
 }
 
 test('no fetch corrupts a fetched SQLite database, or takes rows from it', options, async () => {
-  const property = fc.asyncProperty(
-    fc.boolean(),
-    databaseSteps,
-    async (startsCheckpointed, steps) => {
-      const world = new World([]);
-      let database = openDatabase(`${world.job}/db`);
-      database.exec('pragma journal_mode=wal; create table t(x)');
-      if (startsCheckpointed) database.exec(CHECKPOINT);
-      await world.fetch(world.results);
+  const property = fc.property(fc.boolean(), databaseSteps, async (startsCheckpointed, steps) => {
+    const world = new World([]);
+    let database = new DatabaseSync(`${world.job}/db`);
+    database.exec('pragma journal_mode=wal; create table t(x)');
+    if (startsCheckpointed) database.exec(CHECKPOINT);
+    await world.fetch(world.results);
 
-      for (const { reopens, statements, fetch } of steps) {
-        if (reopens) {
-          database.close();
-          database = openDatabase(`${world.job}/db`);
-        }
-        for (const statement of statements) database.exec(statement);
-        const before = countRows(world);
-        await world.fetch(world.results, fetch);
-        expect(countRows(world)).toBeGreaterThanOrEqual(before);
+    for (const { reopens, statements, fetch } of steps) {
+      if (reopens) {
+        database.close();
+        database = new DatabaseSync(`${world.job}/db`);
       }
+      for (const statement of statements) database.exec(statement);
+      const before = countRows(world);
+      await world.fetch(world.results, fetch);
+      expect(countRows(world)).toBeGreaterThanOrEqual(before);
+    }
 
-      database.close();
-      await world.fetch(world.results);
-      const inserts = steps
-        .flatMap(({ statements }) => statements)
-        .filter((each) => each === INSERT);
-      expect(countRows(world)).toBe(5 * inserts.length);
-    },
-  );
+    database.close();
+    await world.fetch(world.results);
+    const inserts = steps.flatMap(({ statements }) => statements).filter((each) => each === INSERT);
+    expect(countRows(world)).toBe(5 * inserts.length);
+  });
   await fc.assert(property, { numRuns: RUNS });
 });
 

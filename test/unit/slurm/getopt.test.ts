@@ -1,6 +1,6 @@
 /** Compares the parser with getopt(1) of util-linux, which calls getopt_long(3) as Slurm does. */
 import { spawnSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { getopt, type GetoptSpec } from '../../../src/slurm/getopt.ts';
 
@@ -45,8 +45,8 @@ function parse(args: readonly string[], stops: boolean): string[] {
   ];
 }
 
-test('options, operands and errors match those of getopt_long', { tags: ['slow'] }, () => {
-  fc.assert(
+test('options, operands and errors match those of getopt_long', { tags: ['slow'] }, async () => {
+  await fc.assert(
     fc.property(commandLines, fc.boolean(), (args, stops) => {
       const expected = parseWithLibc(args, stops);
       if (expected) expect(parse(args, stops)).toEqual(expected);

@@ -1,5 +1,5 @@
 /** Tests the parsing and formatting of Slurm's time limits, sizes and index ranges. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { formatIndices, parseIndices } from '../../../src/core/detached/array-indices.ts';
 import {
@@ -28,8 +28,8 @@ test('sizes are in mebibytes unless they have a unit', () => {
   ]);
 });
 
-test('indices survive formatting and parsing', () => {
-  fc.assert(
+test('indices survive formatting and parsing', async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.nat(20), { minLength: 1 }), (generated) => {
       const indices = generated.toSorted((a, b) => a - b);
       expect(parseIndices(formatIndices(indices))).toEqual(indices);

@@ -1,7 +1,7 @@
 /** Tests the pure decisions of `dsh --sync` about the copied set. */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { keepsIgnoring } from '../../../src/sync/ignore-rules.ts';
 import { type PathStatus, planIncludes, selectRefetched } from '../../../src/sync/include-plan.ts';
@@ -29,7 +29,7 @@ describe('a change to .gitignore', () => {
     expect(keepsIgnoring(oldText, newText)).toBe(expected);
   });
 
-  test('that is harmless never makes git list another file', { tags: ['slow'] }, () => {
+  test('that is harmless never makes git list another file', { tags: ['slow'] }, async () => {
     const cwd = createTemporaryDirectory();
     const setup = 'git init -q; mkdir d; touch a b.o d/a d/b.o; echo b.o >.git/info/exclude';
     execFileSync('sh', ['-ec', setup], { cwd });
@@ -45,7 +45,7 @@ describe('a change to .gitignore', () => {
       fc.pre(keepsIgnoring(oldText, newText));
       expect(listUnignored(oldText)).toEqual(expect.arrayContaining(listUnignored(newText)));
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 });
 

@@ -1,7 +1,7 @@
 /** Tests that a cached listing costs little traffic, and never differs from a full one. */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { readFileSet } from '../../../src/sync/file-set.ts';
 import { ListingCache } from '../../../src/sync/listing-cache.ts';
@@ -150,7 +150,7 @@ async function list(sync: LocalSync, lockPath: string, caller?: string) {
 
 test('a listing through the cache equals a full one', options, async () => {
   const histories = fc.array(steps, { minLength: 3, maxLength: 8, size: 'max' });
-  const property = fc.asyncProperty(histories, async (history) => {
+  const property = fc.property(histories, async (history) => {
     const sync = new LocalSync();
     sync.shell('mkdir ~/caches; printf "%s\\n" /out /data "*.o" >.gitignore');
     const { directory, lockPath } = await sync.request();

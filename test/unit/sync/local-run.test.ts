@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
 
@@ -151,7 +151,7 @@ const options = { tags: ['slow', 'rsync'], timeout: 120_000 + RUNS * 20_000 };
 
 test('the copied set ends up as after local runs', options, async () => {
   const histories = fc.array(steps, { minLength: 3, maxLength: 10, size: 'max' });
-  const property = fc.asyncProperty(histories, async (history) => {
+  const property = fc.property(histories, async (history) => {
     const world = new World();
     for (const step of history) await runStep(world, step);
   });

@@ -3,7 +3,7 @@
  * and rsync. Every written text is unique, so the test can follow each version wherever it goes.
  */
 import * as fs from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PreparedWorkspace } from '../../../src/sync/protocol.ts';
 import type { ShellSession } from '../../../src/sync/shell-session.ts';
@@ -27,9 +27,7 @@ interface Sync {
   readonly changesLeft?: number;
 }
 type Event =
-  | Sync
-  | { readonly type: 'ignore' | 'wipe' }
-  | (Edit & { readonly side: 'node' | 'local' });
+  Sync | { readonly type: 'ignore' | 'wipe' } | (Edit & { readonly side: 'node' | 'local' });
 type Outcome = 'complete' | 'conflict' | 'killed';
 
 const phases = fc.constantFrom<Sync['type']>('prepare', 'prepare', 'collect');
@@ -160,7 +158,7 @@ const options = { tags: ['slow', 'rsync'], timeout: 60_000 + RUNS * 20_000 };
 test('neither side loses work, and the next command works', options, async () => {
   const counts = { complete: 0, conflict: 0, killed: 0 };
   const histories = fc.array(events, { minLength: 10, maxLength: 40, size: 'max' });
-  const property = fc.asyncProperty(histories, async (history) => {
+  const property = fc.property(histories, async (history) => {
     const world = new World();
     await world.sync({ type: 'prepare' });
     world.damageListings();

@@ -1,5 +1,5 @@
 /** Tests which modification times copied files get. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseBase } from '../../../src/project/base.ts';
 import {
@@ -61,7 +61,7 @@ test.each([
   expect(plan.unorderedNames).toEqual(expected);
 });
 
-test('any files keep their order among any anchors, whatever the clocks', () => {
+test('any files keep their order among any anchors, whatever the clocks', async () => {
   const times = fc.array(fc.integer({ min: 0, max: 30 }), { maxLength: 8 });
   const offsets = fc.integer({ min: 1, max: 3000 });
   const property = fc.property(times, times, offsets, (anchorTimes, copyTimes, offsetMs) => {
@@ -87,7 +87,7 @@ test('any files keep their order among any anchors, whatever the clocks', () => 
       }
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test.each([

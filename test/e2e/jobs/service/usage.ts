@@ -23,7 +23,7 @@ export default function defineTests(lab: ServiceLab): void {
     await lab.check(
       `for node in h1 h2; do detach -H $node --name buffers --sh '${hold} & ${hold}'; done`,
     );
-    await expect.poll(listUsage, { timeout: 60_000 }).toEqual([expected, expected]);
+    await expect.poll(() => listUsage(), { timeout: 60_000 }).toEqual([expected, expected]);
     await lab.kill('service');
     await lab.run('dshctl kill 1 2; dshctl wait 1 2');
     expect(await listUsage('--finished')).toEqual([expected, expected]);

@@ -1,7 +1,7 @@
 /**
  * Tests how the client turns options into a request to the agent, or into a one-line usage error.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isVariableOn } from '../../../../src/core/text/boolean.ts';
 import { parseDurationMs, parseSizeBytes } from '../../../../src/core/text/quantity.ts';
@@ -89,22 +89,15 @@ test('sizes and durations have the same syntax as in the other programs', async 
   );
   const parsers = { '--mem': parseSizeBytes, '--coherence-timeout': parseDurationMs };
   const options = fc.constantFrom(...Object.entries(parsers));
-  const isSame = fc.asyncProperty(
-    options,
-    numbers,
-    units,
-    async ([option, parse], number, unit) => {
-      const text = number + unit;
-      const expected = parse(text);
-      const { status } = await waitForExit(dsh.start([`${option}=${text}`, '--version']));
-      expect(status).toBe(expected === undefined ? 125 : 0);
-      if (!expected) return;
-      const request = await captureRequest([
-        option === '--mem' ? `--mem=${text}` : `--wait=${text}`,
-      ]);
-      expect(request.wait?.limitMs ?? request.memoryBytes).toBe(Math.max(expected, 500));
-    },
-  );
+  const isSame = fc.property(options, numbers, units, async ([option, parse], number, unit) => {
+    const text = number + unit;
+    const expected = parse(text);
+    const { status } = await waitForExit(dsh.start([`${option}=${text}`, '--version']));
+    expect(status).toBe(expected === undefined ? 125 : 0);
+    if (!expected) return;
+    const request = await captureRequest([option === '--mem' ? `--mem=${text}` : `--wait=${text}`]);
+    expect(request.wait?.limitMs ?? request.memoryBytes).toBe(Math.max(expected, 500));
+  });
   await fc.assert(isSame);
 });
 

@@ -90,7 +90,7 @@ describe('the native client', () => {
     timeout: 600_000,
   }, async () => {
     await fc.assert(
-      fc.asyncProperty(agentOutput, async (bytes) => {
+      fc.property(agentOutput, async (bytes) => {
         response = bytes;
         const child = spawn(client, ['-T', 'true'], {
           env: {

@@ -171,7 +171,7 @@ test('survives arbitrary requests, and disconnects on an oversized message', asy
   const top = await attacker.lookUpPath(attacker.home);
   const before = readdirSync(attacker.directory);
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.integer({ min: 0, max: 60 }).filter((code) => ![2, 16, 36, 42].includes(code)),
       fc.constantFrom(ROOT_NODE_ID, top, 0n, 2n ** 64n - 1n),
       fc.uint8Array({ maxLength: 200 }),

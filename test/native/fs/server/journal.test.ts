@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { FileEvent } from '../../../../src/agent/filesystem/session/file-server-process.ts';
 import { type Journal, parseJournal } from '../../../../src/agent/filesystem/session/journal.ts';
@@ -174,18 +174,15 @@ function checkRandomCommands(paths: readonly string[], check: (obstacle?: string
   const names = [...Object.keys(operations), 'mkdir', 'create', 'rename', 'link'];
   const path = fc.constantFrom(...paths);
   const step = fc.tuple(fc.constantFrom(...(names as (keyof typeof operations)[])), path, path);
-  const property = fc.asyncProperty(
-    fc.array(step, { maxLength: 40, size: 'max' }),
-    async (steps) => {
-      await begin();
-      const before = snapshot();
-      for (const [name, one, other] of steps) await operations[name](one, other).catch(() => {});
-      const after = snapshot();
-      const obstacle = await undo();
-      check(obstacle);
-      expect(snapshot()).toEqual(obstacle === undefined ? before : after);
-    },
-  );
+  const property = fc.property(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
+    await begin();
+    const before = snapshot();
+    for (const [name, one, other] of steps) await operations[name](one, other).catch(() => {});
+    const after = snapshot();
+    const obstacle = await undo();
+    check(obstacle);
+    expect(snapshot()).toEqual(obstacle === undefined ? before : after);
+  });
   return fc.assert(property, { numRuns: Number(process.env['DSH_FILES_SEEDS'] ?? 100) / 4 });
 }
 

@@ -184,7 +184,7 @@ const step = fc.oneof(
 test('concurrent readers get each unchanged entry exactly once', async () => {
   remote = await startMaliciousNode(program, tempDirectory);
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 40, maxLength: 80 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 40, maxLength: 80 }), async (steps) => {
       const path = fs.mkdtempSync(join(remote.home, 'work/'));
       for (let i = 0; i < 40; i += 1) fs.writeFileSync(join(path, `${i}`), '');
       const directory = await remote.lookUpPath(path);

@@ -38,7 +38,7 @@ beforeAll(async () => {
 describe('a command', () => {
   it('receives arbitrary arguments and environment variables byte for byte', async () => {
     await fc.assert(
-      fc.asyncProperty(arbitraryCommand(latin1Directory), async (command) => {
+      fc.property(arbitraryCommand(latin1Directory), async (command) => {
         const job = runner.start(command);
         expect(await job.finalFrame()).toEqual({ type: 'exited', status: 0 });
         expect(job.output(1).toString('latin1')).toBe(expectedOutput(command).toString('latin1'));

@@ -147,7 +147,7 @@ async function waitUntilBlocked(runner: TestRunner, job: TestJob, bytes: number)
     expect(statSync(listSpools(runner)[0]!).size).toBeGreaterThanOrEqual(bytes),
   );
   const countWakeups = () => readProcNumber(runner.pid, 'status', 'voluntary_ctxt_switches');
-  for (let earlierBytes = -1; earlierBytes !== (await countWrittenBytes(job)); ) {
+  for (let earlierBytes = -1; earlierBytes !== (await countWrittenBytes(job));) {
     earlierBytes = await countWrittenBytes(job);
     const earlierCount = countWakeups();
     await eventually(() => expect(countWakeups()).toBeGreaterThan(earlierCount + 2));

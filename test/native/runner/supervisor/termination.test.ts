@@ -1,6 +1,6 @@
 /** Cancels random nestings of wrappers around a program. The grace period is so long that any delay fails. */
 import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { CANCEL_SIGNAL } from '../../../../src/core/wire/frame.ts';
 import { shellQuote } from '../../../../tools/lab/configuration.ts';
@@ -43,7 +43,7 @@ describe('a cancellation', { tags: ['slow'] }, () => {
     ['ends a program without a handler', 'echo ready; exec sleep 1000', 'ready\n'],
   ] as const)('%s, whatever wraps it', async ([, program, output]) => {
     const nestings = fc.array(fc.constantFrom(...wrappers), { maxLength: 4 });
-    const property = fc.asyncProperty(nestings, async (nesting) => {
+    const property = fc.property(nestings, async (nesting) => {
       expect(await cancel(nesting.reduce(wrap, program))).toEqual({ output, files: [] });
     });
     await fc.assert(property, { numRuns: 40 });

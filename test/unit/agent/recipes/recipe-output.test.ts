@@ -1,6 +1,6 @@
 /** Tests the filter that hides the repeated output of a rerun. */
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createRecipeOutput } from '../../../../src/agent/recipes/recipe-output.ts';
 import type { Frame } from '../../../../src/core/wire/frame.ts';
@@ -38,7 +38,7 @@ async function runAttempts(
 test('the output appears once, and earns full credit, wherever the attempts are lost', async () => {
   const number = fc.integer({ min: 1, max: 30 });
   await fc.assert(
-    fc.asyncProperty(fc.string(), fc.array(fc.tuple(number, number)), async (text, losses) => {
+    fc.property(fc.string(), fc.array(fc.tuple(number, number)), async (text, losses) => {
       const attempts = [...losses, [text.length, 3]].map(
         ([length, chunkLength]) =>
           text.slice(0, length).match(new RegExp(`.{1,${chunkLength}}`, 'g')) ?? [],

@@ -1,6 +1,6 @@
 /** Tests the ordering of frames behind write barriers, under random interleavings. */
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { orderAfterWrites } from '../../../../src/agent/transport/write-barriers.ts';
 
@@ -8,7 +8,7 @@ const step = fc.tuple(fc.constantFrom('write', 'print', 'perform'), fc.nat(2));
 
 test("each message arrives once, in order, and after its command's earlier writes", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { size: 'medium' }), async (steps) => {
+    fc.property(fc.array(step, { size: 'medium' }), async (steps) => {
       const commands = [0, 1, 2].map(() => ({
         written: 0,
         performed: 0,

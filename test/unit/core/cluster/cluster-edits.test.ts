@@ -1,5 +1,5 @@
 /** Tests how `dshctl up` edits the cluster file. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   addNodes,
@@ -46,14 +46,14 @@ it.each([
   expect(makeSubmitOnly(text, 'h1')).toBe(expected);
 });
 
-it('a merge keeps every hand-written line, adds every incoming node, and is idempotent', () => {
+it('a merge keeps every hand-written line, adds every incoming node, and is idempotent', async () => {
   const weights = fc.dictionary(
     fc.constantFrom('a', 'b', 'c', 'd'),
     fc.integer({ min: 1, max: 3 }),
   );
   const toLines = (byName: object): string[] =>
     Object.entries(byName).map((each) => each.join(' '));
-  fc.assert(
+  await fc.assert(
     fc.property(weights, weights, (incoming, own) => {
       const handWritten = ['# mine', 'gone 5', ...toLines(own)];
       const merged = mergeClusterFile(['# all', ...toLines(incoming)].join('\n'), handWritten, [

@@ -1,5 +1,5 @@
 /** Tests the cluster file parser on valid, invalid and random input. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseClusterFile } from '../../../../src/core/cluster/cluster-file.ts';
 
@@ -81,7 +81,9 @@ describe('parseClusterFile', () => {
     expect(reason).toMatch(message);
   });
 
-  it('never throws', () => {
-    fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => void parseClusterFile(text)));
+  it('never throws', async () => {
+    await fc.assert(
+      fc.property(fc.string({ unit: 'binary' }), (text) => void parseClusterFile(text)),
+    );
   });
 });

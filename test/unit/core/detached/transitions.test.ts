@@ -1,5 +1,5 @@
 /** Tests the state machine of a task. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Task } from '../../../../src/core/detached/job.ts';
 import {
@@ -21,22 +21,26 @@ const results: AttemptResult[] = [
   { kind: 'not-started', status: 125 },
 ];
 
-test('a task runs again only after a loss, and exactly as often as its retries allow', () => {
-  fc.assert(
-    fc.property(fc.nat(3), fc.infiniteStream(fc.constantFrom(...results)), (retries, stream) => {
-      const job = createJob(1, ['pending'], { retries });
-      let task = job.tasks[0]!;
-      while (task.state === 'pending') {
-        const result: AttemptResult = stream.next().value;
-        const node = result.kind === 'not-started' ? undefined : 'h2';
-        task = finishAttempt({ job, task: { ...task, node } }, result, 0, 1);
-      }
-      for (const { result } of task.earlierAttempts) expect(result!.kind).toMatch(/lost|unknown/);
-      expect(task.earlierAttempts.length).toBeLessThanOrEqual(retries);
-      if (/lost|unknown/.test(task.result!.kind)) {
-        expect(task.earlierAttempts).toHaveLength(retries);
-      }
-    }),
+test('a task runs again only after a loss, and exactly as often as its retries allow', async () => {
+  await fc.assert(
+    fc.property(
+      fc.nat(3),
+      fc.iterator(fc.constantFrom(...results), { minLength: Infinity }),
+      (retries, stream) => {
+        const job = createJob(1, ['pending'], { retries });
+        let task = job.tasks[0]!;
+        while (task.state === 'pending') {
+          const result: AttemptResult = stream.next().value!;
+          const node = result.kind === 'not-started' ? undefined : 'h2';
+          task = finishAttempt({ job, task: { ...task, node } }, result, 0, 1);
+        }
+        for (const { result } of task.earlierAttempts) expect(result!.kind).toMatch(/lost|unknown/);
+        expect(task.earlierAttempts.length).toBeLessThanOrEqual(retries);
+        if (/lost|unknown/.test(task.result!.kind)) {
+          expect(task.earlierAttempts).toHaveLength(retries);
+        }
+      },
+    ),
   );
 });
 

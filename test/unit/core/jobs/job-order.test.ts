@@ -1,5 +1,5 @@
 /** Tests the order of the job list, and the queue positions. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { orderJobs } from '../../../../src/core/jobs/job-order.ts';
 import type { JobReport } from '../../../../src/core/wire/control-report.ts';
@@ -56,14 +56,14 @@ test("a user's detached jobs compare by ID, and foreground jobs by age", () => {
   ).toBe('f70:1 9_2:2 9_10:3 10:4');
 });
 
-test('is idempotent', () => {
+test('is idempotent', async () => {
   const fields = fc.record({
     user: fc.constantFrom('ada', 'bob'),
     state: fc.constantFrom('pending', 'running', 'failed'),
     gpus: fc.nat(2),
     placedSecondsAgo: fc.nat(3),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fields), (all) => {
       const ordered = orderJobs(all.map((each, index) => job(String(index), each)));
       expect(orderJobs(ordered)).toEqual(ordered);

@@ -1,5 +1,5 @@
 /** Tests which nodes the commands of a build avoid. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { builtinPolicies } from '../../../../src/core/placement/cost.ts';
 import type { Candidate } from '../../../../src/core/placement-policy.ts';
@@ -73,8 +73,10 @@ describe('the history rules out no node', () => {
     ['if the local node is draining', { localState: { lastResort: 'draining' } }],
     ['if the cluster file prefers the other node', { local: { loadWeight: 2 } }],
     ['if the policy does', { cost: ({ self, load }) => (self ? 100 : load) }],
-  ])('%s', ([, overrides]) => {
-    fc.assert(fc.property(situations, (each) => judge({ ...each, ...overrides }) === 'usable'));
+  ])('%s', async ([, overrides]) => {
+    await fc.assert(
+      fc.property(situations, (each) => judge({ ...each, ...overrides }) === 'usable'),
+    );
   });
 });
 

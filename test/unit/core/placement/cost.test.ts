@@ -1,5 +1,5 @@
 /** Tests the properties that the guide promises for the built-in policies. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { builtinPolicies } from '../../../../src/core/placement/cost.ts';
 import type { Candidate } from '../../../../src/core/placement-policy.ts';
@@ -35,7 +35,7 @@ it.each<[string, (node: Candidate, factor: number) => Partial<Candidate>]>([
   ],
   ['larger', ({ cpus }, factor) => ({ cpus: cpus * factor })],
   ['richer in memory', ({ freeBytes }, factor) => ({ freeBytes: freeBytes * factor })],
-])('never raises the cost of a node that becomes %s', (_, improve) => {
+])('never raises the cost of a node that becomes %s', async (_, improve) => {
   const resources = fc.record({ cpus: between(0, 64), memoryBytes: between(0, 2 ** 35) });
   const property = fc.property(
     candidate,
@@ -48,47 +48,47 @@ it.each<[string, (node: Candidate, factor: number) => Partial<Candidate>]>([
       }
     },
   );
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-it('prefers a small idle node to a huge one that is 15 % slower', () => {
+it('prefers a small idle node to a huge one that is 15 % slower', async () => {
   const property = fc.property(candidate, (node) => {
     const small = { ...node, load: 0, cpus: 2, freeBytes: 2 ** 31 };
     expect(cost(small)).toBeLessThan(
       cost({ ...small, cpus: 256, freeBytes: 2 ** 41, speed: 0.85 * node.speed }),
     );
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-it('compares amounts of idle CPUs and free memory, rather than fractions', () => {
+it('compares amounts of idle CPUs and free memory, rather than fractions', async () => {
   const property = fc.property(candidate, (node) => {
     const small = { ...node, load: 0, cpus: 4, freeBytes: 3 * 2 ** 30, totalBytes: 4 * 2 ** 30 };
     expect(cost({ ...small, cpus: 64, load: 40 })).toBeLessThan(cost(small));
     expect(cost({ ...small, freeBytes: 2 ** 35, totalBytes: 2 ** 38 })).toBeLessThan(cost(small));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-it('prefers the warmer or nearer of two equally loaded nodes', () => {
+it('prefers the warmer or nearer of two equally loaded nodes', async () => {
   const property = fc.property(candidate, between(3, 250), (node, rttMs) => {
     expect(cost({ ...node, isWarm: true })).toBeLessThan(cost({ ...node, isWarm: false }));
     expect(cost({ ...node, rttMs })).toBeLessThan(cost({ ...node, rttMs: 2 * rttMs }));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-it('prefers any cold and distant node to a warm and near one with more than half a process more', () => {
+it('prefers any cold and distant node to a warm and near one with more than half a process more', async () => {
   const property = fc.property(candidate, (node) => {
     const near = { ...node, load: node.load + 0.51, rttMs: 0, isWarm: true };
     expect(cost(node)).toBeLessThan(cost(near));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-it('counts all CPUs and memory of a job, and packs GPU jobs', () => {
+it('counts all CPUs and memory of a job, and packs GPU jobs', async () => {
   const node = {
-    ...fc.sample(candidate, 1)[0]!,
+    ...(await fc.sample(candidate, { numRuns: 1 }))[0]!,
     cpus: 4,
     load: 6,
     speed: 1,
@@ -102,12 +102,12 @@ it('counts all CPUs and memory of a job, and packs GPU jobs', () => {
   expect(cost({ ...node, freeGpus: 4 })).toBeGreaterThan(cost({ ...node, freeGpus: 1 }));
 });
 
-it('prefers a cold idle node to sharing a CPU, and explains its whole cost', () => {
+it('prefers a cold idle node to sharing a CPU, and explains its whole cost', async () => {
   const property = fc.property(candidate, fc.nat(2), (any, freeGpus) => {
     const node = { ...any, freeGpus, cpus: 1, load: 0, isWarm: false };
     expect(cost(node)).toBeLessThan(cost({ ...node, load: 1, isWarm: true, rttMs: 0 }));
     const terms = Object.values(builtinPolicies['fresh']!.terms!(node, job));
     expect(terms.reduce((sum, term) => sum + term)).toBeCloseTo(cost(node), 6);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -35,12 +35,12 @@ const garbage = fc.oneof(
   fc.string({ maxLength: 200, unit: 'binary' }),
 );
 
-test('the /proc parsers return finite, non-negative numbers for any input', () => {
+test('the /proc parsers return finite, non-negative numbers for any input', async () => {
   const finite = (value: object | number | undefined): boolean =>
     Object.values(typeof value === 'object' ? value : { value }).every(
       (field) => typeof field !== 'number' || (Number.isFinite(field) && field >= 0),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(garbage, (text) => {
       for (const parse of [
         parseLoadavg,
@@ -57,7 +57,7 @@ test('the /proc parsers return finite, non-negative numbers for any input', () =
   );
 });
 
-test('cgroup limits stay within valid bounds for any file contents', () => {
+test('cgroup limits stay within valid bounds for any file contents', async () => {
   const host = { totalBytes: 16 * GIB, availableBytes: 12 * GIB };
   const known = fc.constantFrom(...cgroupLayouts);
   const cgroups = fc.oneof(
@@ -68,11 +68,11 @@ test('cgroup limits stay within valid bounds for any file contents', () => {
     garbage,
     known.map((layout) => layout.mountinfo),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       cgroups,
       mountinfos,
-      fc.infiniteStream(fc.option(garbage)),
+      fc.iterator(fc.option(garbage), { minLength: Infinity }),
       (cgroup, mounts, texts) => {
         const read = (): string | undefined => texts.next().value ?? undefined;
         const paths = locateCgroups(cgroup, mounts, '/sys');

@@ -1,5 +1,5 @@
 /** Tests the bounds on concurrency, with jobs that never add to the measured load. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { JobConstraints, QueueOptions } from '../../../../src/core/wire/constraints.ts';
 import { createGpuCluster } from '../../../fixtures/gpu-cluster.ts';
@@ -66,7 +66,9 @@ test('a job that waits for a GPU leaves the CPUs to others', () => {
   expect(settle(submit(4))).toHaveLength(4);
 });
 
-test("on a full node, nested jobs all run, within their parent's CPUs", { tags: ['slow'] }, () => {
+test("on a full node, nested jobs all run, within their parent's CPUs", {
+  tags: ['slow'],
+}, async () => {
   const sizes = fc.array(fc.constantFrom(0.5, 1, 2, 4), { minLength: 1, maxLength: 6 });
   const property = fc.property(fc.constantFrom(1, 2, 4), sizes, (parentCpus, childCpus) => {
     const { submit, settle, finish } = start();
@@ -91,7 +93,7 @@ test("on a full node, nested jobs all run, within their parent's CPUs", { tags: 
       children.delete(running[0]!);
     }
   });
-  fc.assert(property, { numRuns: 15 });
+  await fc.assert(property, { numRuns: 15 });
 });
 
 test('the large children of small parents start one at a time, and can nest again', () => {

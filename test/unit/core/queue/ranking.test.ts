@@ -1,5 +1,5 @@
 /** Tests that queued jobs are ranked like immediate ones. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { JobConstraints } from '../../../../src/core/wire/constraints.ts';
 import type { ControlReply } from '../../../../src/core/wire/control.ts';
@@ -72,7 +72,7 @@ const contrary: DaemonPolicy = {
   cost: ({ speed, cpus, jobs }) => speed * cpus + jobs,
 };
 
-test('every way to submit a job picks a node of the lowest cost', { tags: ['slow'] }, () => {
+test('every way to submit a job picks a node of the lowest cost', { tags: ['slow'] }, async () => {
   const property = fc.property(clusters, fc.option(fc.constant(contrary)), (nodes, policy) => {
     for (const [name, way] of Object.entries(ways)) {
       const { submit, getCosts } = start(nodes, policy ?? undefined);
@@ -80,10 +80,10 @@ test('every way to submit a job picks a node of the lowest cost', { tags: ['slow
       expect(costs.get(submit(way)[0]!), name).toBeCloseTo(Math.min(...costs.values()), 6);
     }
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
-test('making a node faster or less loaded never lowers its rank', () => {
+test('making a node faster or less loaded never lowers its rank', async () => {
   const improvements = fc.constantFrom({ speed: 1.3 }, { loadWeight: 0.9 }, { runnable: 0 });
   const property = fc.property(clusters, fc.nat(1), improvements, (nodes, index, improvement) => {
     const rank = (specs: readonly Node[]): number => {
@@ -94,7 +94,7 @@ test('making a node faster or less loaded never lowers its rank', () => {
       rank(nodes),
     );
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 const laptop = { cpus: 8, loadWeight: 4 };

@@ -1,5 +1,5 @@
 /** Tests how the report table merges, ages and drops load reports. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRoster, defaultNode } from '../../../../src/core/cluster/cluster.ts';
 import {
@@ -56,7 +56,7 @@ describe('mergeReport', () => {
   /** A report with a higher sequence number was measured later. */
   const ageMs = (sequence: number): number => 4 * (100 - sequence);
 
-  it('is commutative and idempotent', () => {
+  it('is commutative and idempotent', async () => {
     const property = fc.property(
       arrivals.chain((list) =>
         fc.tuple(fc.constant(list), fc.shuffledSubarray(list, { minLength: list.length })),
@@ -74,7 +74,7 @@ describe('mergeReport', () => {
         }
       },
     );
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('compares sequence numbers across their wraparound', () => {

@@ -1,5 +1,5 @@
 /** Tests the reservation table's load and memory accounting, and its reconciliation with job digests. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   updateLoadEstimate,
@@ -31,7 +31,7 @@ function reserveJob(
 }
 
 describe('the load of a node', () => {
-  it('counts every CPU-bound job as one, from its reservation until it finishes', () => {
+  it('counts every CPU-bound job as one, from its reservation until it finishes', async () => {
     const times = fc.record({
       reservedMs: fc.integer({ min: 0, max: 4000 }),
       delayMs: fc.integer({ min: 0, max: 1000 }),
@@ -64,7 +64,7 @@ describe('the load of a node', () => {
       // The remaining error comes from sampling: a job is seen up to one sample early or late.
       expect(largestError).toBeLessThanOrEqual(0.19 * jobs.length + 1e-9);
     });
-    fc.assert(property, { numRuns: 10 });
+    await fc.assert(property, { numRuns: 10 });
   });
 
   it('is unaffected by a job that never started', () => {

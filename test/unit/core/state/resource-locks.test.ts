@@ -1,5 +1,5 @@
 /** Tests how daemons read resource locks, and count them together with their reservations. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { defaultNode, poolOf } from '../../../../src/core/cluster/cluster.ts';
 import { knownNodes } from '../../../../src/core/daemon/daemon.ts';
@@ -186,7 +186,7 @@ test("the pending reason names the owner of another cluster's job", () => {
   });
 });
 
-test('extreme locks only make the node look full, and only while they exist', () => {
+test('extreme locks only make the node look full, and only while they exist', async () => {
   const lab = createLab();
   const number = (digits: number) => fc.constantFrom(0, 1, 10 ** digits - 1);
   const name = fc
@@ -198,7 +198,7 @@ test('extreme locks only make the node look full, and only while they exist', ()
     expect(lab.status()).toMatchObject({ cpus: 4, foreignJobs: expect.any(Array) });
     expect(lab.cluster.states.get('g3')!.counters.refused.oversized).toBe(0);
   });
-  fc.assert(property, { numRuns: 20 });
+  await fc.assert(property, { numRuns: 20 });
   lab.hold();
   lab.run(2000);
   expect(lab.status()).toMatchObject({ state: 'ok', jobs: 0, load: 0 });

@@ -1,5 +1,5 @@
 /** Tests the measurement of round-trip times from gossip. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FAST_RTT_MS } from '../../../../src/core/fast-link.ts';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';
@@ -99,14 +99,14 @@ describe('a sample', () => {
     return { local, nowMs };
   }
 
-  it('depends on neither clock, even when the timestamps wrap around', () => {
+  it('depends on neither clock, even when the timestamps wrap around', async () => {
     const wrappingMs = fc.integer({ min: 1, max: 2000 }).map((ms) => 2 ** 32 / 1000 - ms - 0.5);
     const sentMs = fc.oneof(clockMs, wrappingMs).map((ms) => ms + 0.01);
-    const property = fc.property(sentMs, clockMs, fc.nat(1900), fc.nat(4000), (...args) => {
+    const property = fc.property(fc.tuple(sentMs, clockMs, fc.nat(1900), fc.nat(4000)), (args) => {
       const { local, nowMs } = exchange(...args);
       expect(estimateRttMs(local, 2, nowMs)).toBeCloseTo(args[2], 1);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('is not taken from an old timestamp, because clocks drift', () => {

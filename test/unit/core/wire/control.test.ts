@@ -1,5 +1,5 @@
 /** Tests the validation of control protocol requests and responses. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type ControlReply, decodeControlReply } from '../../../../src/core/wire/control.ts';
 import type { NodeStatus } from '../../../../src/core/wire/node-status.ts';
@@ -64,9 +64,9 @@ describe('replies', () => {
 });
 
 describe('an invalid line', () => {
-  it('never makes a decoder throw', () => {
+  it('never makes a decoder throw', async () => {
     const line = fc.oneof(fc.string({ unit: 'binary' }), fc.json());
-    fc.assert(
+    await fc.assert(
       fc.property(line, (text) => {
         decodeControlRequest(text);
         decodeControlReply(text);

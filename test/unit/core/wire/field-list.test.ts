@@ -1,5 +1,5 @@
 /** Tests the field lists of START and REQUEST. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TERMINAL_MODES_BYTES } from '../../../../src/core/wire/frame.ts';
 import { decodeRequest } from '../../../../src/core/wire/request.ts';
@@ -71,24 +71,24 @@ const request = fc.record({
 });
 
 describe('field lists', () => {
-  it('carry a command byte for byte', () => {
-    fc.assert(
+  it('carry a command byte for byte', async () => {
+    await fc.assert(
       fc.property(command, (sent) => {
         expect(decodeCommand(encodeCommand(sent))).toEqual({ ok: true, value: sent });
       }),
     );
   });
 
-  it('carry a request', () => {
-    fc.assert(
+  it('carry a request', async () => {
+    await fc.assert(
       fc.property(request, (sent) => {
         expect(decodeRequest(encodeRequest(sent))).toMatchObject({ ok: true, value: sent });
       }),
     );
   });
 
-  it('decode any bytes without throwing', () => {
-    fc.assert(
+  it('decode any bytes without throwing', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), (input) => {
         decodeCommand(input);
         decodeRequest(input);
@@ -99,8 +99,8 @@ describe('field lists', () => {
   it.each([
     ['no arguments', { arguments: [], directory: Uint8Array.of(0x2f) }, /without arguments/],
     ['a relative directory', { directory: Uint8Array.of(0x61) }, /not an absolute path/],
-  ])('reject a command with %s', (_what, change, reason) => {
-    const [sent] = fc.sample(command, 1);
+  ])('reject a command with %s', async (_what, change, reason) => {
+    const [sent] = await fc.sample(command, { numRuns: 1 });
     const decoded = decodeCommand(encodeCommand({ ...sent!, ...change }));
     expect(decoded).toMatchObject({ ok: false, reason: expect.stringMatching(reason) });
   });

@@ -1,5 +1,5 @@
 /** Tests the encoding of file reports. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   decodeFileReports,
@@ -17,8 +17,8 @@ const report = fc.record({
   path: fc.uint8Array({ minLength: 1, maxLength: 100 }).filter((path) => !path.includes(0)),
 });
 
-test('any number of concatenated reports survives a round trip', () => {
-  fc.assert(
+test('any number of concatenated reports survives a round trip', async () => {
+  await fc.assert(
     fc.property(fc.array(report), (sent) => {
       expect(decodeFileReports(Buffer.concat(sent.map(encodeFileReport)))).toEqual(
         sent.map((each) => ({ ...each, path: Buffer.from(each.path) })),
@@ -27,14 +27,14 @@ test('any number of concatenated reports survives a round trip', () => {
   );
 });
 
-test('decoding stops at a truncated or invalid report', () => {
-  fc.assert(
+test('decoding stops at a truncated or invalid report', async () => {
+  await fc.assert(
     fc.property(report, fc.nat(), (sent, cut) => {
       const bytes = encodeFileReport(sent);
       expect(decodeFileReports(bytes.slice(0, cut % bytes.length))).toEqual([]);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       decodeFileReports(bytes);
     }),

@@ -1,5 +1,5 @@
 /** Tests the frame encoder and the incremental decoder. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type FailureReason, failureReasons } from '../../../../src/core/outcome.ts';
 import {
@@ -69,7 +69,7 @@ function join(chunks: readonly Uint8Array[]): Uint8Array {
 }
 
 describe('frames', () => {
-  it('survive a round trip, however the stream is chunked', () => {
+  it('survive a round trip, however the stream is chunked', async () => {
     const sizes = fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 1 });
     const property = fc.property(jobFrames, sizes, (sent, chunkSizes) => {
       const sentBytes = join(sent.map(({ job, frame: one }) => encodeFrame(job, one)));
@@ -85,7 +85,7 @@ describe('frames', () => {
       expect(splitter.error).toBeUndefined();
       expect(received).toEqual(sent);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('have unique type numbers', () => {
@@ -93,7 +93,7 @@ describe('frames', () => {
     expect(new Set(numbers).size).toBe(numbers.length);
   });
 
-  it('decode any bytes without throwing, and stop after an error', () => {
+  it('decode any bytes without throwing, and stop after an error', async () => {
     const property = fc.property(fc.array(fc.uint8Array({ maxLength: 300 })), (chunks) => {
       const splitter = createFrameSplitter();
       for (const chunk of chunks) {
@@ -102,7 +102,7 @@ describe('frames', () => {
         if (hadFailed) expect(received).toEqual([]);
       }
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('are rejected from their header alone if they are too long', () => {

@@ -1,5 +1,5 @@
 /** Tests the precision and robustness of the load report encoding. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   decodeMemory,
@@ -37,16 +37,16 @@ const measured: fc.Arbitrary<LoadReport> = fc.record({
 });
 
 describe('a load report', () => {
-  it('is unchanged by a second round trip', () => {
+  it('is unchanged by a second round trip', async () => {
     const property = fc.property(arbitraryLoadReport, (report) => {
       // Some values have more than one encoding. One round trip chooses the shortest.
       const canonical = decodeLoadReport(encodeLoadReport(report), 0);
       expect(decodeLoadReport(encodeLoadReport(canonical), 0)).toEqual(canonical);
     });
-    fc.assert(property, { numRuns: 2000 });
+    await fc.assert(property, { numRuns: 2000 });
   });
 
-  it('decodes close to the measured values, never understating age or overstating free memory', () => {
+  it('decodes close to the measured values, never understating age or overstating free memory', async () => {
     const property = fc.property(measured, (report) => {
       const decoded = decodeLoadReport(encodeLoadReport(report), 0);
       expect(decoded).toMatchObject({
@@ -70,10 +70,10 @@ describe('a load report', () => {
       expect(decoded.jobs).toBeLessThanOrEqual(report.jobs);
       expect(decoded.jobs).toBeGreaterThanOrEqual(report.jobs * 0.93);
     });
-    fc.assert(property, { numRuns: 2000 });
+    await fc.assert(property, { numRuns: 2000 });
   });
 
-  it('changes only its age when it is relayed', () => {
+  it('changes only its age when it is relayed', async () => {
     const property = fc.property(
       arbitraryLoadReport,
       fc.nat({ max: 200_000 }),
@@ -85,10 +85,10 @@ describe('a load report', () => {
         expect({ ...after, ageMs: 0 }).toEqual({ ...before, ageMs: 0 });
       },
     );
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it('decodes any bytes without throwing', () => {
+  it('decodes any bytes without throwing', async () => {
     const any = fc.uint8Array({ minLength: LOAD_REPORT_BYTES, maxLength: LOAD_REPORT_BYTES });
     const property = fc.property(any, (wire) => {
       const { cpus, load } = decodeLoadReport(wire, 0);
@@ -97,17 +97,17 @@ describe('a load report', () => {
       expect(readSequence(wire, 0)).toBeLessThan(2 ** 32);
       expect(readAgeMs(wire, 0)).toBeLessThan(300_000);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 });
 
 describe('encoded memory sizes', () => {
-  it('are never rounded up, and lose at most 0.1% or 1 KiB', () => {
+  it('are never rounded up, and lose at most 0.1% or 1 KiB', async () => {
     const property = fc.property(bytes, (amount) => {
       const decoded = decodeMemory(encodeMemory(amount));
       expect(decoded).toBeLessThanOrEqual(amount);
       expect(amount - decoded).toBeLessThanOrEqual(Math.max(1024, amount / 1000));
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 });

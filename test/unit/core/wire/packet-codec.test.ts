@@ -1,5 +1,5 @@
 /** Tests the packet encoder and decoder. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type Packet,
@@ -75,24 +75,24 @@ const packet: fc.Arbitrary<Packet> = fc.record({
 });
 
 describe('packets', () => {
-  it('survive a round trip', () => {
+  it('survive a round trip', async () => {
     const property = fc.property(packet, (sent) => {
       const bytes = encodePacket(sent);
       expect(checkPacketHeader(bytes)).toBeUndefined();
       expect(decodePacket(bytes)).toEqual(sent);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it('decode any bytes without throwing', () => {
+  it('decode any bytes without throwing', async () => {
     const property = fc.property(fc.uint8Array({ maxLength: 1600 }), (bytes) => {
       checkPacketHeader(bytes);
       decodePacket(bytes);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
-  it('are rejected when truncated', () => {
+  it('are rejected when truncated', async () => {
     const property = fc.property(packet, fc.nat(), (sent, at) => {
       const bytes = encodePacket(sent);
       const cut = bytes.subarray(0, at % bytes.length);
@@ -100,7 +100,7 @@ describe('packets', () => {
       // Only a list of load reports stays valid when it is cut, and only between two reports.
       if (isRead) expect(['state', 'welcome']).toContain(sent.body.type);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it.each([

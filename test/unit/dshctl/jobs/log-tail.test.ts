@@ -1,7 +1,7 @@
 /** Compares the start of `dshctl logs -n` with tail(1), for logs that consist of several files. */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { findLastLines } from '../../../../src/dshctl/jobs/log-tail.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
@@ -19,10 +19,10 @@ function readLastLines(texts: readonly string[], lineCount: number): string {
   return printed.map(({ path, segment }) => texts[segment]!.slice(offsets.get(path))).join('');
 }
 
-test('the last lines are those of tail -n, wherever the segments end', () => {
+test('the last lines are those of tail -n, wherever the segments end', async () => {
   const piece = fc.constantFrom('a', '\n', '\n\n', '\r\n', '\r', `${'b'.repeat(30_000)}\n`);
   const text = fc.array(piece, { maxLength: 8 }).map((pieces) => pieces.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { maxLength: 4 }), fc.nat(12), (texts, lineCount) => {
       const tail = spawnSync('tail', ['-n', String(lineCount)], { input: texts.join('') });
       expect(readLastLines(texts, lineCount)).toBe(tail.stdout.toString());

@@ -1,6 +1,6 @@
 /** Tests the node table, its sort orders, and the text table layout that it uses. */
 import { stripVTControlCharacters } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import stringWidth from 'string-width';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import {
@@ -115,9 +115,9 @@ describe('a table', () => {
     expect(formatTable(columns, ['\u001b[2J\n\t'])[1]).toBe('?[2J??  6  ?[2J??');
   });
 
-  test('keeps leading spaces, and has one line per row whatever the characters', () => {
+  test('keeps leading spaces, and has one line per row whatever the characters', async () => {
     expect(formatTable(columns, ['  x', 'four'])[1]).toBe('  x   3    x');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.string({ unit: 'grapheme' })), fc.nat(60), (rows, width) => {
         const withEndMarker: TextColumn<string>[] = [
           ...columns,

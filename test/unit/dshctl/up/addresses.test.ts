@@ -1,18 +1,18 @@
 /** Tests the names and addresses that `dshctl up` gives new nodes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { addNodes, parseNodes } from '../../../../src/core/cluster/cluster-edits.ts';
 import { assignAddresses } from '../../../../src/dshctl/up/addresses.ts';
 import { listMembers } from '../../../../src/dshctl/nodes/members.ts';
 
-test('whatever sshd reports, the cluster file is valid, and only the local node has a local address', () => {
+test('whatever sshd reports, the cluster file is valid, and only the local node has a local address', async () => {
   const address = fc.constantFrom(
     ...'10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.9 fd00::2 127.0.0.1 ::1 fe80::2%eth0 169.254.0.1 UNKNOWN'.split(
       ' ',
     ),
   );
   const listed = 'old address=10.0.0.9\n';
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(address, address), { minLength: 1, maxLength: 5 }), (pairs) => {
       const hosts = pairs.map(([from, to], index) => ({
         host: { name: `h${index}`, destination: `h${index}`, isLocal: index === 0 },

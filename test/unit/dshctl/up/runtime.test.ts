@@ -9,16 +9,23 @@ import {
 } from '../../../../src/core/nodejs-version.ts';
 import { chooseNodejs, type NodejsFacts } from '../../../../src/dshctl/up/runtime.ts';
 
-const old = { path: '/usr/bin/node', version: 'v18.20.4' };
-const same = { path: '/opt/same/node', version: 'v22.12.0' };
-const newer = { path: '/opt/newer/node', version: 'v24.1.0' };
-const defaults = { runtimes: [], libc: 'glibc 2.36', canSend: true, localVersion: same.version };
+const old = { path: '/usr/bin/node', version: 'v24.16.0' };
+const same = { path: '/opt/same/node', version: 'v26.1.0' };
+const newer = { path: '/opt/newer/node', version: 'v27.0.0' };
+const defaults = {
+  runtimes: [],
+  libc: 'glibc 2.36',
+  hasLibatomic: true,
+  canSend: true,
+  localVersion: same.version,
+};
 
 test.each<[string, Partial<NodejsFacts>, string | undefined]>([
   ['no Node.js gets the local Node.js', {}, undefined],
   ['a different version gets the local Node.js', { runtimes: [old, newer] }, undefined],
   ['the same version uses its own Node.js', { runtimes: [newer, same] }, same.path],
   ['musl uses its own Node.js', { runtimes: [newer], libc: '' }, newer.path],
+  ['no libatomic uses its own Node.js', { runtimes: [newer], hasLibatomic: false }, newer.path],
   ['an old glibc uses its own Node.js', { runtimes: [newer], libc: 'glibc 2.17' }, newer.path],
   [
     'a recent Node.js uses it if the local one cannot be sent',
@@ -30,21 +37,21 @@ test.each<[string, Partial<NodejsFacts>, string | undefined]>([
 });
 
 test.each<[Partial<NodejsFacts>, RegExp]>([
-  [{ libc: '' }, /^the host has no glibc; .* install Node\.js 20\.19 or later on the host$/],
+  [{ libc: '' }, /^the host has no glibc; .* install Node\.js 26 or later on the host$/],
+  [{ hasLibatomic: false }, /^the host lacks libatomic\.so\.1, .* apt-get install libatomic1 /],
   [{ canSend: false }, /^Node\.js is not on the PATH .* set DSH_NODEJS /],
   [
     { canSend: false, runtimes: [old] },
-    /^\/usr\/bin\/node is Node\.js v18\.20\.4, which is too old; /,
+    /^\/usr\/bin\/node is Node\.js v24\.16\.0, which is too old; /,
   ],
 ])('rejects a host with %j', (facts, message) => {
   expect(() => chooseNodejs({ ...defaults, ...facts })).toThrow(message);
 });
 
 test.each([
-  ['v20.18.3', false],
-  ['v20.19.0', true],
-  ['v20.100.0', true],
-  ['v22.0.0', true],
+  ['v25.9.0', false],
+  ['v26.0.0', true],
+  ['v100.0.0', true],
   ['v8.20.0', false],
   ['', false],
 ])('Node.js %j is supported: %s', (version, isSupported) => {
@@ -59,12 +66,10 @@ test.each([
   expect(isSelfContained(variables)).toBe(expected);
 });
 
-test.each(['package.json', 'packaging/install', 'packaging/deb/build.sh'])(
+test.each(['package.json', 'packaging/install', 'packaging/system-node', 'packaging/deb/build.sh'])(
   '%s states the same minimum version',
   (file) => {
     const text = readFileSync(`${projectDirectory}/${file}`, 'utf8');
-    expect(/(?:"node": "\^|Node\.js |nodejs \(>= )(\d+\.\d+)/.exec(text)?.[1]).toBe(
-      NODE_VERSION_MIN,
-    );
+    expect(/(?:"node": ">=|Node\.js |nodejs \(>= )(\d+)/.exec(text)?.[1]).toBe(NODE_VERSION_MIN);
   },
 );

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createLineSplitter } from '../../../../src/os/streams/line-splitter.ts';
 
-test('lines are reassembled regardless of chunk size', () => {
+test('lines are reassembled regardless of chunk size', async () => {
   const line = fc.string({ unit: 'binary' }).map((text) => text.replaceAll('\n', ' '));
   const property = fc.property(fc.array(line), fc.integer({ min: 1, max: 9 }), (lines, size) => {
     const bytes = Buffer.from(lines.map((text) => `${text}\n`).join(''));
@@ -15,7 +15,7 @@ test('lines are reassembled regardless of chunk size', () => {
     expect(found).toEqual(lines.map((text) => Buffer.from(text).toString()));
     expect(splitter.error).toBeUndefined();
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('a line of the maximum length is accepted, and a longer one is a permanent error', () => {

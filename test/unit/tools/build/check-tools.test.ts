@@ -13,18 +13,13 @@ const { checkNodeVersion } = createRequire(import.meta.url)(
 };
 
 test.each([
-  ['10.19.0', false],
-  ['18.20.4', false],
-  ['20.18.1', false],
-  ['20.19.0', true],
-  ['21.7.3', false],
-  ['22.11.0', false],
-  ['22.12.0', true],
-  ['23.11.0', false],
-  ['24.0.0', true],
-  ['26.1.0', true],
+  ['8.17.0', false],
+  ['24.16.0', false],
+  ['25.9.0', false],
+  ['26.0.0', true],
+  ['27.1.0', true],
 ])('Node.js %s can build dsh: %s', (version, isSupported) => {
-  const message = `Node.js ${version} cannot build dsh: get 20.19, 22.12, 24 or later from https://nodejs.org/en/download`;
+  const message = `Node.js ${version} cannot build dsh: get 26 or later from https://nodejs.org/en/download`;
   expect(checkNodeVersion(version)).toBe(isSupported ? '' : message);
 });
 

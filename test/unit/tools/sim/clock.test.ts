@@ -1,10 +1,10 @@
 /** Tests the simulator's virtual clock. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createVirtualClock } from '../../../../tools/sim/clock.ts';
 
 describe('the virtual clock', () => {
-  it('runs events in time order, and simultaneous events in scheduling order', () => {
+  it('runs events in time order, and simultaneous events in scheduling order', async () => {
     const property = fc.property(fc.array(fc.integer({ min: 0, max: 20 })), (times) => {
       const clock = createVirtualClock();
       const happened: { at: number; order: number }[] = [];
@@ -20,7 +20,7 @@ describe('the virtual clock', () => {
         .sort((a, b) => a.at - b.at || a.order - b.order);
       expect(happened).toEqual(expected);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('runs an event scheduled in the past immediately, and stops at the given time or condition', () => {
