@@ -86,10 +86,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const services = createServices({ ...options, environment }, lifetime.idleTimeoutMs, clients);
   const idleMonitor = createIdleMonitor(lifetime, services, clients);
   let isListening = true;
-  let resolveStopped: () => void;
-  const stopped = new Promise<void>((resolve) => {
-    resolveStopped = resolve;
-  });
+  const { promise: stopped, resolve: resolveStopped } = Promise.withResolvers<void>();
 
   const listener = await listenAt(options.socketPath, {
     // A client of a later installation sees this, and starts an agent of its own in place of this one.

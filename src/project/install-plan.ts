@@ -225,9 +225,7 @@ export function groupByReason(
   const groups = new Map<string, string[]>();
   for (const step of steps) {
     if (step.action !== action || !('reason' in step) || step.reason === undefined) continue;
-    const names = groups.get(step.reason) ?? [];
-    names.push(step.entry.name);
-    groups.set(step.reason, names);
+    groups.getOrInsert(step.reason, []).push(step.entry.name);
   }
   return groups;
 }

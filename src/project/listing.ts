@@ -206,13 +206,7 @@ export function trimSlash(name: string): string {
 export function groupByParent<Each extends Pick<Entry, 'name'>>(
   entries: Iterable<Each>,
 ): Map<string, Each[]> {
-  const groups = new Map<string, Each[]>();
-  for (const entry of entries) {
-    const group = groups.get(dirname(entry.name)) ?? [];
-    group.push(entry);
-    groups.set(dirname(entry.name), group);
-  }
-  return groups;
+  return Map.groupBy(entries, ({ name }) => dirname(name));
 }
 
 /** Returns those of the names that are in the same directory as one of the `others`. */

@@ -101,13 +101,10 @@ function formatTouches(
   { times }: UploadPlan,
   names: readonly string[],
 ): string[] {
-  const namesByOptions = new Map<string, string[]>();
-  for (const name of names.filter((each) => times.has(each))) {
-    const options = formatTimeOptions(comparison, times.get(name)!);
-    const group = namesByOptions.get(options) ?? [];
-    group.push(name);
-    namesByOptions.set(options, group);
-  }
+  const namesByOptions = Map.groupBy(
+    names.filter((name) => times.has(name)),
+    (name) => formatTimeOptions(comparison, times.get(name)!),
+  );
   return [...namesByOptions].flatMap(([options, group]) =>
     formatBatches(`touch -chm ${options}`, group),
   );

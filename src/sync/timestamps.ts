@@ -97,13 +97,8 @@ function matchAnchors(
 
 /** Groups the copies that have the same time, oldest first. */
 function groupByTime(copies: readonly TimedCopy[]): TimedCopy[][] {
-  const groups: TimedCopy[][] = [];
-  for (const copy of copies.toSorted((a, b) => a.senderMs - b.senderMs)) {
-    const last = groups.at(-1);
-    if (last?.[0]!.senderMs === copy.senderMs) last.push(copy);
-    else groups.push([copy]);
-  }
-  return groups;
+  const sorted = copies.toSorted((a, b) => a.senderMs - b.senderMs);
+  return [...Map.groupBy(sorted, ({ senderMs }) => senderMs).values()];
 }
 
 /** Returns the groups that belong before each anchor, by its index. Both lists must be sorted. */
@@ -115,9 +110,7 @@ function groupByGap(
   let next = 0;
   for (const group of groups) {
     while (anchors[next]!.senderMs < group[0]!.senderMs) next += 1;
-    const gap = gaps.get(next) ?? [];
-    gap.push(group);
-    gaps.set(next, gap);
+    gaps.getOrInsert(next, []).push(group);
   }
   return gaps;
 }

@@ -67,10 +67,7 @@ function createJob(
 ): ActiveJob {
   let handlers: RemoteJobHandlers | undefined = firstHandlers;
   const joinFragments = createFragmentJoiner();
-  let resolveStopped: (reason: string | undefined) => void;
-  const stopped = new Promise<string | undefined>((resolve) => {
-    resolveStopped = resolve;
-  });
+  const { promise: stopped, resolve: resolveStopped } = Promise.withResolvers<string | undefined>();
 
   function end(reason?: string): void {
     releaseLease();

@@ -99,10 +99,7 @@ interface NewChannel {
 function createChannel(transport: Transport, idleLeaseMs: number): NewChannel {
   let rttMs = 0;
   let isClosed = false;
-  let onHello: (version: number) => void;
-  const version = new Promise<number>((resolve) => {
-    onHello = resolve;
-  });
+  const { promise: version, resolve: onHello } = Promise.withResolvers<number>();
 
   /** Routes a frame from the runner. Job number 0 marks frames about the channel itself. */
   function onFrame(number: number, frame: Frame): void {

@@ -58,8 +58,7 @@ export function markOvertaken({ entry, rivals }: Turn, free: FreeResources, nowM
 function groupByAccount(entries: readonly QueueEntry[]): Account<QueueEntry>[] {
   const accounts = new Map<number, Account<QueueEntry>>();
   for (const entry of entries) {
-    const account = accounts.get(entry.account) ?? { held: 0, turnMs: -Infinity, jobs: [] };
-    accounts.set(entry.account, account);
+    const account = accounts.getOrInsert(entry.account, { held: 0, turnMs: -Infinity, jobs: [] });
     if (!account.jobs.some(({ dispatcher }) => dispatcher === entry.dispatcher)) {
       account.held += entry.held;
     }

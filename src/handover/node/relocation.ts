@@ -49,7 +49,7 @@ export function relocate(bytes: string, moves: Moves): string {
 /** Returns a regular expression that matches any of `paths` literally, and tries the longest first. */
 export function toAlternatives(paths: readonly string[]): string {
   const longestFirst = paths.toSorted((a, b) => b.length - a.length);
-  return `(?:${longestFirst.map((path) => path.replaceAll(/\W/g, '\\$&')).join('|')})`;
+  return `(?:${longestFirst.map((path) => RegExp.escape(path)).join('|')})`;
 }
 
 /** Replaces each whole path like `relocate`, but in ordinary text. */

@@ -53,15 +53,9 @@ export async function sinfo(args: readonly string[]): Promise<readonly string[]>
   const formatRow = createRowFormatter(options, defaultFormat, fields);
 
   // Nodes whose lines would be identical share one line.
-  const groups = new Map<string, NodeStatus[]>();
-  for (const node of nodes) {
-    const key = options.has('Node')
-      ? node.name
-      : formatRow({ ...describeNode(node), ...summarizeNodes([]) });
-    const group = groups.get(key) ?? [];
-    group.push(node);
-    groups.set(key, group);
-  }
+  const groups = Map.groupBy(nodes, (node) =>
+    options.has('Node') ? node.name : formatRow({ ...describeNode(node), ...summarizeNodes([]) }),
+  );
 
   const lines = [...groups.values()].map((group) =>
     formatRow({ ...describeNode(group[0]!), ...summarizeNodes(group) }),
