@@ -45,7 +45,7 @@ export function ensureBuild() {
     throw new Error('required build tools are missing');
   }
   log(
-    'dsh must be built first, using Node.js, a C compiler and make. npm installs 300 MB of packages in ' +
+    'dsh must be built first, using Node.js, a C compiler and make. npm installs 450 MB of packages in ' +
       'node_modules, and nothing else is installed.',
   );
   ensureNpmPackages();

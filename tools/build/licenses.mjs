@@ -3,7 +3,7 @@
  * every package of dsh includes.
  */
 import { copyFileSync, cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { projectDirectory } from './process.mjs';
 
 /**
@@ -51,7 +51,8 @@ export const bundledLicensesPlugin = {
         readdirSync(directory).find((each) => /^licen[cs]e/i.test(each)) ??
         this.error(`${directory} has no license file, so it cannot be shipped`);
       const source = readFileSync(join(directory, file));
-      this.emitFile({ type: 'asset', fileName: `licenses/LICENSE.${name}`, source });
+      const fileName = `licenses/LICENSE.${name}${formatVersionSuffix(directory)}`;
+      this.emitFile({ type: 'asset', fileName, source });
     }
   },
 };
@@ -67,4 +68,14 @@ function findPackageDirectory(id) {
   const path = id.startsWith(projectDirectory) ? id.slice(projectDirectory.length) : id;
   const [packagePath] = /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? [];
   return packagePath === undefined ? [] : [id.slice(0, id.length - path.length) + packagePath];
+}
+
+/**
+ * Returns `-VERSION` for a package that npm has nested in another, and otherwise nothing. A bundle
+ * may hold two versions of such a package, whose licenses differ.
+ * @param {string} directory
+ */
+function formatVersionSuffix(directory) {
+  if (!/node_modules\/.*\/node_modules\//.test(relative(projectDirectory, directory))) return '';
+  return `-${JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')).version}`;
 }
