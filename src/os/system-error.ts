@@ -19,7 +19,8 @@ export function describeError(error: unknown): string {
 export function describeReason(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { errno = 0 } = error as NodeJS.ErrnoException;
-  return getSystemErrorMap().get(errno)?.[1] ?? error.message;
+  // `rmSync` reports a positive number, unlike the other functions of Node.js.
+  return getSystemErrorMap().get(-Math.abs(errno))?.[1] ?? error.message;
 }
 
 /** Returns the stacks of an error and of its causes, for a log. */

@@ -1,6 +1,19 @@
 /** Tests how errors are classified and formatted for a log. */
+import { rmSync, unlinkSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { findBug, formatStack } from '../../../src/os/system-error.ts';
+import { describeReason, findBug, formatStack } from '../../../src/os/system-error.ts';
+
+test.each([rmSync, unlinkSync])(
+  'the reason why $name fails omits the code and the path',
+  (remove) => {
+    expect.assertions(1);
+    try {
+      remove('/proc/version');
+    } catch (error) {
+      expect(describeReason(error)).toMatch(/^(operation not permitted|permission denied)$/);
+    }
+  },
+);
 
 test('a stack includes each cause once, and no other property', () => {
   const inner = Object.assign(new TypeError('inner'), { spawnargs: ['secret'] });
