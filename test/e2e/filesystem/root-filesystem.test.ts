@@ -11,9 +11,6 @@ import type { FreshHosts } from '../../fixtures/fresh-hosts.ts';
 import { testSeed } from '../../fixtures/seed.ts';
 import { startHeterogeneousHosts, heterogeneousTags } from '../../fixtures/heterogeneous-hosts.ts';
 
-/** Stops the user's agent and waits for it, because it may accept a command until it has exited. */
-const STOP_AGENT = 'while pkill -u $USER -f agent[.]cjs; do sleep 0.1; done';
-
 type User = 'root' | 'anna';
 
 interface Scenario {
@@ -115,9 +112,9 @@ const scenarios: readonly Scenario[] = [
     // ssh-agent. It must not cause notices by using the caller's /var/tmp/dsh-UID.
     title: 'can invoke dsh to run a command on the original node',
     line: `eval $(ssh-agent) >/dev/null; ssh-add -q; ssh-keygen -yf ~/.ssh/id_ed25519 >~/.ssh/id_ed25519.pub
-      sed -i '1i ForwardAgent yes' ~/.ssh/config; ${STOP_AGENT}
+      sed -i '1i ForwardAgent yes' ~/.ssh/config; pkill -u $USER -f agent[.]cjs
       echo 42 >f; $on dsh -H h1 sh -c 'uname -n; cat f; echo 43 >f' 2>errors; cat f; grep -e /var/tmp errors
-      ssh-agent -k >/dev/null; ${STOP_AGENT}`,
+      ssh-agent -k >/dev/null; pkill -u $USER -f agent[.]cjs`,
     expected: 'h1\n42\n43\n',
     onlyAs: 'anna',
   },
@@ -129,7 +126,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: "sees the mounts of the caller's sandbox, which other commands do not",
-    line: `${STOP_AGENT}
+    line: `pkill -u $USER -f agent[.]cjs
       unshare -m sh -c "mount -t tmpfs none .; cd $PWD; echo sandbox >who; $on sh -c 'cat who; echo 42 >new'; cat new"
       echo mine >who; $on sh -c 'cat who; ls'`,
     expected: 'sandbox\n42\nmine\nwho\n',
@@ -262,7 +259,9 @@ describe('on a node with a different operating system', { tags: heterogeneousTag
     const shell = `printf '#!/bin/sh\nexec setarch i686 /bin/bash "$@"\n' >/bin/other; chmod +x /bin/other
       ln -s x86_64 /usr/local/lib/dsh/dist/i686; usermod -s /bin/other anna`;
     await fresh.run('h2', shell);
-    const line = `${STOP_AGENT}; dsh -x h1 true; echo $?; dsh -H h2 sh -c 'uname -m; ls /usr/bin/cc'`;
+    // An agent accepts commands until it has handled the signal, and knows h2's old architecture.
+    const line = `while pkill -INT -u anna -f agent[.]cjs; do sleep 0.1; done
+      dsh -x h1 true; echo $?; dsh -H h2 sh -c 'uname -m; ls /usr/bin/cc'`;
     const { stdout, stderr } = await fresh.run('h1', line, { user: 'anna' });
     expect(stdout).toBe('125\ni686\n');
     expect(stderr).toMatch(
