@@ -8,7 +8,9 @@ test.each([
   ['fails if every test is skipped', 'no such title', 1],
 ])('test:all %s', async (_, title, expected) => {
   const argv = ['npm', '-s', 'run', 'test:all', '--', 'text/ssh-errors', '-t', title];
-  const { status, stdout } = await runCommand(argv, { directory: projectDirectory });
+  // The first run in a checkout compiles the sanitized programs.
+  const options = { directory: projectDirectory, timeoutMs: 420_000 };
+  const { status, stdout } = await runCommand(argv, options);
   expect(status, stdout).toBe(expected);
   expect(stdout.includes('every selected test was skipped')).toBe(expected === 1);
 });
