@@ -11,9 +11,8 @@ import { projectDirectory, run, log } from './process.mjs';
 /**
  * Installs the development packages if they are missing or older than package-lock.json.
  *
- * `npm ci` is not used because it requires a lock file with the optional packages of all platforms,
- * and dsh's lock file lists only those for Linux. `npm install --no-save` installs the same
- * versions, verifies the same hashes, and does not modify the lock file.
+ * Like `npm ci`, `npm install --no-save` installs the locked versions, verifies their hashes, and
+ * does not modify the lock file. Unlike it, it keeps the packages that are already current.
  */
 export function ensureNpmPackages() {
   // npm writes node_modules/.package-lock.json when an installation is complete.
