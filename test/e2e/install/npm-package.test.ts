@@ -120,9 +120,9 @@ describe('on a bare host', {
 
   test('a Node.js that is too old gets one line', async () => {
     const output = await run(`${installGlobally}
-      echo 'echo v18.19.1' >bin/node; chmod +x bin/node
+      echo 'echo v24.16.0' >bin/node; chmod +x bin/node
       PATH=$PWD/bin:/usr/bin dshctl status 2>&1 || echo $?`);
-    expect(output).toMatch(/^dsh: cannot find Node\.js 20\.19.*DSH_NODEJS.*\n125\n$/);
+    expect(output).toMatch(/^dsh: cannot find Node\.js 26 .*DSH_NODEJS.*\n125\n$/);
   });
 
   test('pnpm sets up a cluster that runs jobs, although every program prints a warning', async () => {
