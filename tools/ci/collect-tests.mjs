@@ -44,7 +44,8 @@ export async function collectTests(filters) {
   log('collecting the tests');
   const vitest = await createVitest('test', { watch: false, reporters: [{}], maxWorkers: 1 });
   try {
-    const { testModules } = await vitest.collect(filters);
+    // Static parsing would miss the tests that a file generates or imports.
+    const { testModules } = await vitest.collect(filters, { staticParse: false });
     if (testModules.length === 0) throw new Error(`no test file matches ${filters.join(' ')}`);
     for (const module of testModules) {
       const [error] = module.errors();
