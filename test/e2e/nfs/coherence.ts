@@ -23,7 +23,7 @@ interface Scenario {
 
 const scenarios: readonly Scenario[] = [
   {
-    title: 'a new file',
+    title: 'a file that did not exist',
     prime: 'stat a',
     change: 'echo new >a',
     check: 'stat -c %s a',

@@ -12,7 +12,7 @@ export const risks = {
     'spec-1998/lock-file': ALL,
     'spec-1998/rc-dsh': ALL,
     'e2e/docs/readme': ['can use the original workflow'],
-    'e2e/nfs/nfs': ['the same files as a direct build', 'dsh-classic', "> 'a new file'"],
+    'e2e/nfs/nfs': ['the same files as a direct build', 'dsh-classic', 'a file that did not exist'],
   },
   'A command behaves differently through dsh': {
     'conformance/conformance': ALL,
