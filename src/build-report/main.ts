@@ -11,9 +11,9 @@
  * Any other output is shown after the build. Times are as in the build log.
  */
 import { closeSync, fstatSync, readSync, writeFileSync } from 'node:fs';
-import { createInterface } from 'node:readline';
 import { decodeBuildEvent } from '../core/wire/build-log.ts';
 import { connectDaemon } from '../clients/daemon/control-client.ts';
+import { readLines } from '../os/streams/line-splitter.ts';
 import { applyEvent, countFinished, createProgress, type FinishedBuild } from './progress.ts';
 import { formatProgressLine } from './status-line.ts';
 import { explainLocalBuild, formatSummary, isMostlyLocal } from './summary.ts';
@@ -28,7 +28,7 @@ const [startMs = 0, logFile = -1, traceFile = -1, isTerminal] = numbers.split(' 
 const progress = createProgress();
 let logOffset = 0;
 
-createInterface(process.stdin).on('line', (line) => {
+readLines(process.stdin).on('data', (line: string) => {
   const [request, ...fields] = line.split(' ');
   readNewEvents();
   if (request === 'status') {

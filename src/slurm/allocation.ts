@@ -7,9 +7,9 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
-import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { listProcessTree, signalProcess } from '../os/processes/process-tree.ts';
+import { readLines } from '../os/streams/line-splitter.ts';
 import { findJobDirectory } from './job.ts';
 
 const POLL_INTERVAL_MS = 20;
@@ -22,7 +22,7 @@ export async function holdAllocation(
 ): Promise<number | undefined> {
   const server = createServer().listen(`${findJobDirectory()}/join`);
   const [step] = (await once(server, 'connection')) as [Socket];
-  const lines = createInterface(step)[Symbol.asyncIterator]();
+  const lines = readLines(step)[Symbol.asyncIterator]();
   const { value: pid } = await lines.next();
   onJoin(Number(pid));
   step.write(`${JSON.stringify(environment)}\n`);
@@ -40,7 +40,7 @@ export async function joinAllocation(runStep: () => Promise<number>): Promise<nu
 
   const job = connect(`${findJobDirectory()}/join`).on('end', killStep);
   job.write(`${process.pid}\n`);
-  const [line] = (await once(createInterface(job), 'line')) as [string];
+  const [line] = (await once(readLines(job), 'data')) as [string];
   Object.assign(process.env, JSON.parse(line));
 
   const status = await runStep();

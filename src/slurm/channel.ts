@@ -4,9 +4,9 @@
  */
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
-import { createInterface } from 'node:readline';
 import { parseJson } from '../core/schema.ts';
 import { decodeResponse, type JobSignal, RESET_KEY, SIGNAL_KEY } from '../core/wire/job-service.ts';
+import { readLines } from '../os/streams/line-splitter.ts';
 
 /** Relays the requests that arrive at a new socket, and passes the service's signals to `onSignal`. */
 export async function serveChannel(
@@ -14,7 +14,7 @@ export async function serveChannel(
   onSignal: (signal: JobSignal) => void,
 ): Promise<void> {
   const clients = new Map<string, Socket>();
-  createInterface(process.stdin).on('line', (line) => {
+  readLines(process.stdin).on('data', (line: string) => {
     const { key, body } = decodeResponse(line);
     if (key === SIGNAL_KEY) onSignal(JSON.parse(body));
     // A client that is disconnected repeats its request.
@@ -32,8 +32,8 @@ export async function serveChannel(
 /** Passes on a client's only request, and enters the client in `clients` under the request's key. */
 function relayRequest(client: Socket, clients: Map<string, Socket>): void {
   client.on('error', () => {});
-  const lines = createInterface(client).on('error', () => {});
-  lines.once('line', (line) => {
+  const lines = readLines(client).on('error', () => {});
+  lines.once('data', (line: string) => {
     const { key = '' } = (parseJson(line) ?? {}) as { key?: string };
     clients.set(key, client);
     client.on('close', () => {

@@ -5,6 +5,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { existsSync, readlinkSync } from 'node:fs';
 import { constants, hostname } from 'node:os';
+// oxlint-disable-next-line no-restricted-imports -- It reads Latin-1, which has no U+2028.
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { SLURM_PROCESS_NAME } from '../core/names.ts';

@@ -2,8 +2,8 @@
  * The entry point of the program that copies a project for `dsh --sync` (`protocol.ts`). It is
  * separate from the agent, which must never block on a file.
  */
-import { createInterface } from 'node:readline';
 import { setFlagsFromString } from 'node:v8';
+import { readLines } from '../os/streams/line-splitter.ts';
 import { printLine } from '../os/streams/print.ts';
 import { findBug, formatStack } from '../os/system-error.ts';
 import { handleRequest } from './handle-request.ts';
@@ -20,10 +20,10 @@ const sendStack = (error: unknown): void =>
 
 process.on('uncaughtExceptionMonitor', sendStack);
 
-createInterface({ input: process.stdin })
-  .on('line', (line) => void respond(line))
+readLines(process.stdin)
+  .on('data', (line: string) => void respond(line))
   // The agent has made this process the leader of a group, which includes rsync.
-  .on('close', () => process.kill(-process.pid));
+  .on('end', () => process.kill(-process.pid));
 
 async function respond(line: string): Promise<void> {
   try {

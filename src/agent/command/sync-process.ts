@@ -5,6 +5,7 @@ import { orUndefined } from '../../core/result.ts';
 import { installationRoot } from '../../installation/installation.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
+import { readLines } from '../../os/streams/line-splitter.ts';
 import type { Reporter, SyncEvent, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
 import { logStack } from '../log.ts';
 import { parseEnvironment } from '../request.ts';
@@ -91,15 +92,13 @@ async function startProgram(environment: readonly string[]): Promise<RunningProg
   });
   // The program exits with the agent, because its stdin then ends.
   for (const each of [child, ...(child.stdio as unknown as Socket[])]) each.unref();
-  // Other commands must not wait for this module.
-  const { createInterface } = process.getBuiltinModule('node:readline');
   const getLastError = trackLastLine(child.stderr!);
   const isAlive = (): boolean => child.exitCode === null && child.signalCode === null;
   return {
     pid: child.pid!,
     environment,
     send: (request) => child.stdin!.write(`${JSON.stringify(request)}\n`),
-    lines: createInterface({ input: child.stdout! })[Symbol.asyncIterator](),
+    lines: readLines(child.stdout!)[Symbol.asyncIterator](),
     exited: waitForExit(child).then(getLastError),
     isRunning: () => isAlive() && child.stdin!.writable,
     stop() {

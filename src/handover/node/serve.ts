@@ -4,11 +4,11 @@
  */
 import { existsSync } from 'node:fs';
 import { machine } from 'node:os';
-import { createInterface } from 'node:readline';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
 import { findVariable } from '../../core/wire/command.ts';
 import { fromBytes } from '../../os/processes/process-attributes.ts';
+import { readLines } from '../../os/streams/line-splitter.ts';
 import { printLine } from '../../os/streams/print.ts';
 import { printJson } from '../../cli/output.ts';
 import { listTree, readDigest, readDigests } from '../../project/listing.ts';
@@ -103,7 +103,7 @@ export async function serve(): Promise<void> {
   // The caller shows only the last line of stderr.
   process.on('uncaughtExceptionMonitor', logHandoverError);
   try {
-    for await (const line of createInterface(process.stdin)) {
+    for await (const line of readLines(process.stdin)) {
       const { op, args } = JSON.parse(line) as { op: keyof Handlers; args: unknown[] };
       printJson({ value: await Reflect.apply(handlers[op], undefined, args) });
     }

@@ -1,4 +1,5 @@
 /** Splits a byte stream into lines of UTF-8 text, regardless of chunk boundaries. */
+import { type Readable, Transform } from 'node:stream';
 
 interface LineSplitter {
   /**
@@ -10,6 +11,24 @@ interface LineSplitter {
 }
 
 const NEWLINE = 0x0a;
+
+/**
+ * Returns a stream of the lines that a trusted process sends, as strings without their newlines. It
+ * omits an unfinished last line, and fails if `input` does.
+ *
+ * `node:readline` would also split at U+2028 and U+2029, which JSON does not escape.
+ */
+export function readLines(input: Readable): Readable {
+  const splitter = createLineSplitter(Infinity);
+  const lines = new Transform({
+    readableObjectMode: true,
+    transform(chunk: Buffer, _encoding, done) {
+      for (const line of splitter.push(chunk)) this.push(line);
+      done();
+    },
+  });
+  return input.on('error', (error) => lines.destroy(error)).pipe(lines);
+}
 
 /**
  * Creates a splitter that accepts lines of up to `lineBytesMax` bytes, not counting the newline.

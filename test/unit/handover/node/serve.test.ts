@@ -16,7 +16,8 @@ test('a bug is logged with its stack, and an expected failure is not', () => {
       encoding: 'utf8',
     }).stderr;
 
-  expect(send('join', '/missing')).toMatch(/^.*\/missing.*\n$/);
+  // JSON does not escape U+2028, which must not end the request.
+  expect(send('join', '/missing\u2028')).toMatch(/^[^\n]*\/missing[^\n]*\n$/);
   expect(existsSync(directory)).toBe(false);
   expect(send('identify', null)).toBe("Cannot read properties of null (reading 'map')\n");
   expect(readFileSync(`${directory}/service.log`, 'utf8')).toMatch(

@@ -1,7 +1,8 @@
 /** Tests the splitting of byte streams into lines, and the line length limit. */
+import { PassThrough, Readable } from 'node:stream';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createLineSplitter } from '../../../../src/os/streams/line-splitter.ts';
+import { createLineSplitter, readLines } from '../../../../src/os/streams/line-splitter.ts';
 
 test('lines are reassembled regardless of chunk size', async () => {
   const line = fc.string({ unit: 'binary' }).map((text) => text.replaceAll('\n', ' '));
@@ -30,4 +31,16 @@ test('an overlong line is rejected before its newline arrives', () => {
   const splitter = createLineSplitter(4);
   splitter.push(Buffer.from('12345'));
   expect(splitter.error).toBeDefined();
+});
+
+test('a stream is split only at newlines, and its unfinished line is omitted', async () => {
+  const input = Readable.from([Buffer.from('a\u2028b\u2029c\rd\n\ne'), Buffer.from('f\ng')]);
+  expect(await readLines(input).toArray()).toEqual(['a\u2028b\u2029c\rd', '', 'ef']);
+});
+
+test('the error of a stream reaches the reader of its lines', async () => {
+  const input = new PassThrough();
+  const lines = readLines(input).toArray();
+  input.destroy(new Error('reset'));
+  await expect(lines).rejects.toThrow('reset');
 });
