@@ -118,10 +118,10 @@ export function truncateText(text: string, columns: number): string {
   if (stringWidth(text) <= columns) return text;
   let prefix = '';
   let width = 0;
-  for (const character of text) {
-    width += stringWidth(character);
+  for (const { segment } of new Intl.Segmenter().segment(text)) {
+    width += stringWidth(segment);
     if (width > columns - 1) break;
-    prefix += character;
+    prefix += segment;
   }
   return columns > 0 ? `${prefix}…` : '';
 }

@@ -143,6 +143,7 @@ test.each([
   ['abcd', 3, 'ab…'],
   ['日本語', 5, '日本…'],
   ['日本語', 4, '日…'],
+  ['❤️❤️❤️', 5, '❤️❤️…'],
   ['abc', 1, '…'],
   ['abc', 0, ''],
 ])('%s is truncated to %i columns: %s', (text, columns, truncated) => {
