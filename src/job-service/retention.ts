@@ -1,8 +1,8 @@
 /** Deletes old jobs and logs, so that they do not fill the disk. */
-import { rmSync } from 'node:fs';
 import { parseDependency } from '../core/detached/dependencies.ts';
 import { findTasks, type Job, listTasks } from '../core/detached/job.ts';
 import { getLogDirectory } from '../clients/jobs/job-log.ts';
+import { removeTree } from '../os/write-files.ts';
 import type { JobStore } from './store.ts';
 
 const RETENTION_MS = 30 * 86_400_000;
@@ -50,5 +50,5 @@ export function removeJobs(store: JobStore, jobs: readonly Job[]): void {
 }
 
 function removeLog(taskNumber: number): void {
-  rmSync(getLogDirectory(taskNumber), { recursive: true, force: true });
+  removeTree(getLogDirectory(taskNumber));
 }

@@ -1,5 +1,5 @@
-/** Replaces files atomically. */
-import { chmodSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+/** Replaces files atomically, and removes directory trees. */
+import { chmodSync, lstatSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { chmod, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
@@ -68,4 +68,21 @@ export function replaceFileSync(path: string, text: string, options: ReplaceOpti
 /** Returns a unique path beside `path`. Its name contains the name of that file. */
 function chooseTemporaryPath(path: string): string {
   return `${dirname(path)}/.dsh-${basename(path)}-${randomName(8)}`;
+}
+
+const REMOVAL_ATTEMPTS_MAX = 100;
+
+/**
+ * Removes a file or a directory tree, if it exists. Use this instead of a recursive `rmSync`, which
+ * gives up without an error if another process removes or renames an entry meanwhile.
+ *
+ * @param options `maxRetries` is for a tree to which a process may still add files, as in `rmSync`.
+ * @throws If something cannot be removed.
+ */
+export function removeTree(path: string, { maxRetries = 0 } = {}): void {
+  for (let attempt = 0; attempt < REMOVAL_ATTEMPTS_MAX; attempt += 1) {
+    rmSync(path, { recursive: true, force: true, maxRetries });
+    if (!lstatSync(path, { throwIfNoEntry: false })) return;
+  }
+  throw new Error(`cannot remove ${path}: another process keeps changing it`);
 }

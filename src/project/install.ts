@@ -2,6 +2,7 @@
 import { lstatSync, mkdirSync, renameSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
 import { setModificationTime } from '../os/blocking-calls.ts';
 import { describeError } from '../os/system-error.ts';
+import { removeTree } from '../os/write-files.ts';
 import type { BaseUpdate } from './base.ts';
 import {
   describeBlockingEntry,
@@ -81,7 +82,7 @@ function remove(installation: Installation, { name, kind }: Entry): void {
   const { staging, trash, trashesLinks, local } = installation;
   const path = `${staging.target}/${name}`;
   checkAsListed(staging.target, local, name);
-  if (kind === 'directory' && isBytecode(name)) rmSync(path, { recursive: true });
+  if (kind === 'directory' && isBytecode(name)) removeTree(path);
   else if (kind === 'directory') rmdirSync(path);
   else if (kind === 'link' && !trashesLinks) rmSync(path);
   else moveToTrash(staging.target, name, trash);

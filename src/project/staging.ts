@@ -2,7 +2,8 @@
  * The directory in which a node's results arrive. rsync writes only regular files, and only there,
  * so the node has no access to the target.
  */
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
+import { removeTree } from '../os/write-files.ts';
 import { hashValue } from './listing.ts';
 
 /** A staging directory. It is inside its target, so that files can be renamed into place. */
@@ -31,5 +32,5 @@ export function createStaging({ path }: Staging): void {
 
 /** Deletes a staging directory, if it exists. */
 export function removeStaging({ path }: Staging): void {
-  rmSync(path, { recursive: true, force: true });
+  removeTree(path);
 }

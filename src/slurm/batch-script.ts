@@ -1,7 +1,7 @@
 /** Runs a batch job's script on its node, and cleans up after it. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { constants, hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -22,6 +22,7 @@ import {
   signalProcess,
   terminateProcesses,
 } from '../os/processes/process-tree.ts';
+import { removeTree } from '../os/write-files.ts';
 import { holdAllocation } from './allocation.ts';
 import { serveChannel } from './channel.ts';
 import {
@@ -78,7 +79,7 @@ export async function runBatchScript([attemptName = '']: readonly string[]): Pro
   // SIGTERM was sent to this process before the script, but its handler may need one more poll.
   await new Promise((done) => setImmediate(setImmediate, done));
   await attempt.termination;
-  rmSync(directory, { recursive: true, force: true });
+  removeTree(directory);
   guardShell.kill('SIGKILL');
   exitWith(outcome);
 }

@@ -5,11 +5,12 @@
  * flushes.
  */
 import { createHash } from 'node:crypto';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import * as v from 'valibot';
 import { orUndefined } from '../core/result.ts';
 import type { Infer } from '../core/schema.ts';
 import { readJson } from '../os/read-files.ts';
+import { removeTree } from '../os/write-files.ts';
 import { joinRecords } from '../project/git.ts';
 import { readListingLimitBytes } from '../project/size-limit.ts';
 import {
@@ -59,7 +60,7 @@ export class ListingCache {
 
   /** Deletes the copies, so that the next listing is a full one. */
   clear(): void {
-    orUndefined(() => rmSync(this.#directory, { recursive: true }));
+    orUndefined(() => removeTree(this.#directory));
   }
 
   async #requestChanges(

@@ -1,9 +1,10 @@
 /** Deletes a workspace for `dshctl clean`, unless that would destroy the only copy of a file. */
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { buildHostScript } from '../installation/installation.ts';
+import { removeTree } from '../os/write-files.ts';
 import { findRejection } from '../project/base.ts';
 import { isForbiddenName } from '../project/fetchable.ts';
 import { type Entry, isBytecode, readDigest, readReachableEntry } from '../project/listing.ts';
@@ -50,7 +51,7 @@ export async function removeWorkspace(
     const functions = buildHostScript(['workspace', 'remove-storage'], { storage });
     const [lockPath] = await shell.run(`${functions}\n${LOCK}`);
     if (project !== undefined) {
-      rmSync(locateListingCache(login.host.destination, project), { recursive: true, force: true });
+      removeTree(locateListingCache(login.host.destination, project));
     }
     if (lockPath === undefined) {
       await shell.run('remove_storage');
@@ -61,7 +62,7 @@ export async function removeWorkspace(
     return await withSyncRecord(lockPath, async (record) => {
       if (!isForced) await checkSaved(shell, login.host.name, storage, project, record);
       await shell.run('cd /; remove_storage');
-      rmSync(record.directory, { recursive: true, force: true });
+      removeTree(record.directory);
       const trash = project && locateTrash(project);
       return { hasExisted: true, keptTrash: trash && existsSync(trash) ? trash : undefined };
     });

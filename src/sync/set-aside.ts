@@ -2,8 +2,9 @@
  * Handles the results that cannot go into the project: copies them elsewhere, or leaves them on the
  * node.
  */
-import { mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, realpathSync } from 'node:fs';
 import { basename } from 'node:path';
+import { removeTree } from '../os/write-files.ts';
 import {
   type BaseUpdate,
   parseBase,
@@ -98,7 +99,7 @@ async function copyAside(
   const directory = createDirectory(comparison.local.root);
   const source = createSource(comparison, { changes, removals: [] });
   const steps = await receiveInto(directory, source).catch((error: Error) => {
-    rmSync(directory, { recursive: true, force: true });
+    removeTree(directory);
     throw error;
   });
   const copied = selectEntries(steps, 'install');

@@ -1,6 +1,6 @@
 /** Makes a workspace the source of `receiveResults`, and holds its downloads to the size limit. */
-import { rmSync } from 'node:fs';
 import { formatSize } from '../core/text/quantity.ts';
+import { removeTree } from '../os/write-files.ts';
 import type { RemoteChanges } from '../project/base.ts';
 import { listTree, sumSizes } from '../project/listing.ts';
 import type { Source } from '../project/receive.ts';
@@ -70,7 +70,7 @@ async function downloadWithinLimit(
   );
   clearTimeout(timer);
   if (controller.signal.aborted || sumSizes(listTree(to, '.')) > limitBytes) {
-    rmSync(to, { recursive: true, force: true, maxRetries: 3 });
+    removeTree(to, { maxRetries: 3 });
     throw new SizeLimitError(
       `the output has grown beyond the limit of ${formatSize(limitBytes)}; make git ignore some of it, pass --include for it, or raise DSH_SNAPSHOT_LIMIT`,
     );

@@ -3,12 +3,13 @@
  * collects to the checks of `dshctl doctor`.
  */
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isVariableOn } from '../../core/text/boolean.ts';
 import { validate } from '../../core/schema.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { isWritable } from '../../os/read-files.ts';
+import { removeTree } from '../../os/write-files.ts';
 import { dshexecCommand } from '../../ssh/remote-shell.ts';
 import { connectDaemon } from '../../clients/daemon/control-client.ts';
 import { openTunnels } from '../../clients/daemon/open-tunnels.ts';
@@ -71,7 +72,7 @@ export async function diagnose(
     const examined = results.filter((result) => 'facts' in result);
     return [...failures, ...findProblems(examined, DSH_VERSION, directory ?? '')];
   } finally {
-    if (sentinel !== undefined) rmSync(sentinel, { recursive: true, force: true });
+    if (sentinel !== undefined) removeTree(sentinel);
   }
 }
 

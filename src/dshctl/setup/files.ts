@@ -1,5 +1,5 @@
 /** Writes and removes a cluster's configuration on this host (`src/installation/membership.ts`). */
-import { mkdirSync, rmdirSync, rmSync } from 'node:fs';
+import { mkdirSync, rmdirSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { listLinesExcept, mergeClusterFile, nameInLine } from '../../core/cluster/cluster-edits.ts';
@@ -13,7 +13,7 @@ import {
 import { listIfExists } from '../../os/read-files.ts';
 import { type ClusterState, readClusterState, readIfExists } from './cluster-config.ts';
 import type { StartRequest } from './protocol.ts';
-import { updateFile } from '../../os/write-files.ts';
+import { removeTree, updateFile } from '../../os/write-files.ts';
 
 /**
  * Writes the cluster file, the key and the membership record. Returns the beginning of the summary
@@ -93,7 +93,7 @@ export function removeClusterFiles(directories: ClusterDirectories): string | un
 export function removeEntries(directory: string, names: readonly string[]): void {
   // A process that is exiting may still create a file.
   for (const name of names) {
-    rmSync(`${directory}/${name}`, { recursive: true, force: true, maxRetries: 3 });
+    removeTree(`${directory}/${name}`, { maxRetries: 3 });
   }
   orUndefined(() => rmdirSync(directory));
 }

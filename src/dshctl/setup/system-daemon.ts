@@ -3,14 +3,14 @@
  * init script rc.dsh.
  */
 import { createHash } from 'node:crypto';
-import { appendFileSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { appendFileSync, readFileSync, realpathSync } from 'node:fs';
 import { SYSTEM_SOCKET } from '../../core/names.ts';
 import { runProgram } from '../../os/processes/child-process.ts';
 import { hasSystemd } from '../../installation/membership.ts';
 import { readText } from '../../os/read-files.ts';
 import { findDaemons, findInstallationRoot, stopDaemons } from './processes.ts';
 import { ALREADY_RUNNING } from './protocol.ts';
-import { updateFile } from '../../os/write-files.ts';
+import { removeTree, updateFile } from '../../os/write-files.ts';
 
 const UNIT_FILE = '/etc/systemd/system/dshd.service';
 /**
@@ -37,7 +37,7 @@ export function startSystemDaemon(prefix: string): string {
 
 /** Stops dshd. The configuration remains, so that `dshctl up` can start the same cluster again. */
 export async function stopSystemDaemon(): Promise<void> {
-  rmSync('/etc/dsh/nodes', { recursive: true, force: true });
+  removeTree('/etc/dsh/nodes');
   if (hasSystemd()) runProgram('systemctl', ['disable', '--quiet', '--now', 'dshd']);
   // Even with systemd, a daemon may have been started by hand.
   await stopDaemons(SYSTEM_SOCKET);

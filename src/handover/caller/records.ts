@@ -12,7 +12,7 @@ import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
 import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
 import { lockFile } from '../../os/blocking-calls.ts';
 import { listIfExists, readLink } from '../../os/read-files.ts';
-import { updateFile } from '../../os/write-files.ts';
+import { removeTree, updateFile } from '../../os/write-files.ts';
 import type { StoredBase } from '../../project/base.ts';
 import type { Tree } from '../../project/tree.ts';
 import type { SessionTarget } from './session.ts';
@@ -150,7 +150,7 @@ export function removePart(firstId: string, part: 'record' | 'removed'): void {
   for (const id of laterIds) rmSync(`${records}/${id}`);
 
   const path = `${records}/${firstId}`;
-  rmSync(`${path}/${part}`, { recursive: true, force: true });
+  removeTree(`${path}/${part}`);
   const isUsed = listIfExists(path).some((name) => name === 'record' || name === 'removed');
-  if (!isUsed) rmSync(path, { recursive: true, force: true });
+  if (!isUsed) removeTree(path);
 }

@@ -20,7 +20,6 @@ import {
   readFileSync,
   realpathSync,
   renameSync,
-  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -32,6 +31,7 @@ import { DEFAULT_DATA_HOME } from '../../installation/data-home.ts';
 import { demoDirectory, getStateHome } from '../../installation/private-directory.ts';
 import { hasAccess, isWritable, listIfExists } from '../../os/read-files.ts';
 import { describeReason } from '../../os/system-error.ts';
+import { removeTree } from '../../os/write-files.ts';
 import { isInRepository } from '../../project/git.ts';
 import { type Entry, hashValue, listTree } from '../../project/listing.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
@@ -134,7 +134,7 @@ export function installEnvironment({ path, staging }: Copy, relocation: Relocati
   } catch (error) {
     // A concurrent submission may have installed the same version.
     if (!existsSync(path)) throw error;
-    removeTree(staging);
+    removeReadOnlyTree(staging);
   }
 }
 
@@ -157,7 +157,7 @@ export function listSnapshot(directory: string): Entry[] {
 
 /** Deletes a snapshot, and the environments that no other one uses. */
 export function removeSnapshot(directory: string): void {
-  removeTree(join(directory, '../..'));
+  removeReadOnlyTree(join(directory, '../..'));
   // The store may have been erased, or be on a volume that is not mounted.
   const store = findSnapshotStore(directory);
   if (store && existsSync(store)) collectGarbage(openStore(store));
@@ -187,14 +187,14 @@ function collectGarbage(store: Store): void {
     // Unlike existsSync, this does not mistake an I/O error for a missing file.
     const isComplete = statSync(`${job}/environments`, { throwIfNoEntry: false }) !== undefined;
     if (isComplete) used.push(...readFileSync(`${job}/environments`, 'utf8').split('\n'));
-    else removeTree(job);
+    else removeReadOnlyTree(job);
   }
 
   for (const path of listPaths(store, 'environments')) {
     if (used.includes(basename(path))) continue;
     // A partly deleted environment must not keep its name.
     renameSync(path, `${path}.deleted`);
-    removeTree(`${path}.deleted`);
+    removeReadOnlyTree(`${path}.deleted`);
   }
 }
 
@@ -215,11 +215,11 @@ function findLatest(store: Store, section: Section, source: string): string | un
  * Deletes a tree, even a read-only one. Only directories are made writable, because files may be
  * hard links into other environments.
  */
-function removeTree(path: string): void {
+function removeReadOnlyTree(path: string): void {
   // If this fails, the removal reports any directory that is still read-only.
   orUndefined(() =>
     runProcessSync(['find', path, '-type', 'd', '-exec', 'chmod', 'u+rwx', '{}', '+']),
   );
   // An interrupted rsync may still be adding files.
-  rmSync(path, { recursive: true, force: true, maxRetries: 10 });
+  removeTree(path, { maxRetries: 10 });
 }
