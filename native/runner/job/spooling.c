@@ -76,7 +76,8 @@ void spooling_report(struct job *job, struct link *link)
 	job->spooling.blocked_ms = 0;
 	for (size_t i = 0; i < job_count_outputs(job); i += 1) {
 		struct source *output = job_get_output(job, i);
-		report.has_lost_output |= output->has_lost_spool;
+		if (output->has_lost_spool)
+			report.has_lost_output = true;
 		output->has_lost_spool = false;
 	}
 	if (report.blocked_ms == 0 && !report.has_lost_output)
