@@ -67,9 +67,14 @@ try {
   exitWithError('test', error);
 }
 
-// Redirect the caches, because Biome and npm would otherwise write to the home directory.
+// Biome, npm and vitest would otherwise write to the home directory.
 const cache = mkdtempSync(`${tmpdir()}/dsh-test-`);
-const env = { ...process.env, XDG_CACHE_HOME: cache, npm_config_cache: cache };
+const env = {
+  ...process.env,
+  XDG_CACHE_HOME: cache,
+  XDG_DATA_HOME: cache,
+  npm_config_cache: cache,
+};
 const results = selected.map(([name, { command }]) => {
   log(`\n== ${name}`);
   const argv = [...command.split(' '), ...(name === 'vitest' ? vitestArguments : [])];
