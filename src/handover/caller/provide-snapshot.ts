@@ -109,18 +109,35 @@ async function createRemoteSnapshot(
   if (notice) session.notify?.(notice);
 
   const [projectCopy, ...copies] = created.copies;
-  const { path } = projectCopy;
-  const [remote] = await session.call('identify', [path]);
-  if (remote?.isNetwork && identify(path)?.isNetwork === false) {
-    throw new Error(
-      `cannot keep the snapshot in ${path}, because ${session.node} mounts that path from this machine; set XDG_DATA_HOME on ${session.node} to another directory (see FILES in dshctl(1))`,
-    );
-  }
+  await checkLocation(session, projectCopy.path, created.isOnContainerDisk);
   // The trees come last, so that the node cannot override what is sent.
   return {
     project: { ...projectCopy, ...project },
     environments: environments.map((tree, index) => ({ ...copies[index]!, ...tree })),
   };
+}
+
+/** Refuses a snapshot that needs this machine, and warns if it is erased with a container. */
+async function checkLocation(
+  session: HandoverSession,
+  path: string,
+  isOnContainerDisk: boolean,
+): Promise<void> {
+  const { node, notify } = session;
+  const [remote] = await session.call('identify', [path]);
+  const local = identify(path);
+  if (remote?.isNetwork && local?.isNetwork === false) {
+    throw new Error(
+      `cannot keep the snapshot in ${path}, because ${node} mounts that path from this machine; set XDG_DATA_HOME on ${node} to another directory (see FILES in dshctl(1))`,
+    );
+  }
+  // If the caller is in the same container, fetching makes the results no safer.
+  const isOnCallersDisk = local !== null && local.filesystemId === remote?.filesystemId;
+  if (isOnContainerDisk && !isOnCallersDisk) {
+    notify?.(
+      `${node} is a container, and the results will be on its own disk, which a provider may erase; fetch them before you stop it, or set XDG_DATA_HOME there to a volume and submit again`,
+    );
+  }
 }
 
 /** Describes how a job uses a snapshot whose project and environments have these paths on the node. */

@@ -14,7 +14,7 @@ describe('the handover guide', { tags: [...syncTags, 'nftables', 'tmux'] }, () =
   test('shows what its commands print, while the laptop is away between them', async () => {
     await getHosts().addNodeJs();
     await sudo('kepler', `echo "${BARRIER}" >$(echo /etc/python3.*)/sitecustomize.py`);
-    await sudo('pod', 'mkdir /workspace; rm .ssh/id_ed25519');
+    await sudo('pod', 'mkdir /workspace; mount -t tmpfs none /workspace; rm .ssh/id_ed25519');
     const reader = await openGuideReader(getHosts(), 'laptop');
     await reader.type('dshctl up --submit-only kepler');
 

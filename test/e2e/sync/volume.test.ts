@@ -32,7 +32,7 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
     );
     await getHosts().install('laptop', 'anna');
     await restart();
-    await sudo('pod', 'rm -rf /workspace; mkdir /workspace');
+    await sudo('pod', 'umount -l /workspace; mkdir -p /workspace; mount -t tmpfs none /workspace');
     await check('mv $PWD ~/app');
   });
 
@@ -64,6 +64,21 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
     );
   });
 
+  test('is recommended to each job whose results would be erased', async () => {
+    const { stdout } = await check(`cd ~/app; dshctl up --submit-only pod >&2
+      warnings() { dsh --detach=pod true 2>&1 | grep -c 'pod is a container.*XDG_DATA_HOME' || :; }
+      set_data_home() { ssh pod "echo export XDG_DATA_HOME=$1 >>.bashrc"; }
+      label unset warnings; label again warnings
+      set_data_home /data; label noVolume warnings
+      ssh pod ln -s /workspace link; set_data_home /root/link; label linkToVolume warnings`);
+    expect(parseLabels(stdout)).toEqual({
+      unset: '1',
+      again: '1',
+      noVolume: '1',
+      linkToVolume: '0',
+    });
+  });
+
   test('keeps a workspace, and gets the new ones', async () => {
     await check(`cd ~/app; ssh pod 'echo export XDG_DATA_HOME=/workspace/ >>.bashrc'
       $S --sh 'mkdir build; echo 9000 >build/last'`);
@@ -77,7 +92,7 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
     });
     expect(stderr).not.toContain('XDG_DATA_HOME');
 
-    await sudo('pod', 'mv /workspace /tmp/unmounted');
+    await sudo('pod', 'umount -l /workspace; rmdir /workspace');
     expect(await check('$S pwd')).toEqual({
       stdout: expect.stringMatching(/^\/root\/\.local\/share\//),
       stderr: expect.stringContaining('pod has no writable /workspace/ anymore'),
