@@ -1,5 +1,5 @@
 /** Checks what a user sees and can do during an outage. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
 const POLL = { timeout: 60_000, interval: 300 };
@@ -24,11 +24,7 @@ export default function defineTests(lab: OutageLab): void {
     await lab.check(
       `echo 'touch $1.started; until [ -e go ]; do sleep 0.2; done; echo $1; exit $2' >job`,
     );
-    // Slurm jobs wait for idle CPUs, which a busy machine lacks.
-    const editCluster = (edit: string) =>
-      lab.check(`sed -i '${edit}' ~/.config/dsh/cluster; dshctl up`);
-    await editCluster('/^h2/s/$/ cpus=64/');
-    onTestFinished(async () => void (await editCluster('s/ cpus=64//')));
+    await lab.overstateCpus();
     const slurm = 'PATH=~/.local/lib/dsh/bin/slurm:$PATH;';
     const srun = lab.run(`${slurm} srun -w h2 sh job srun 0`);
     const batch = await lab.check(

@@ -67,8 +67,7 @@ const wrappersByWay: [Way, string[]][] = [
   ['dshctl kill, detached', allWrappersExcept()],
   ['dshctl kill, nested', allWrappersExcept()],
   ['--timeout', allWrappersExcept()],
-  // Each batch job needs a CPU, so the others would be pending behind the slow ones.
-  ['scancel', allWrappersExcept('exit_trap', 'capturer', 'slow_save')],
+  ['scancel', allWrappersExcept()],
   ['scancel, with a step', ['workers', 'pipeline']],
 ];
 
@@ -92,6 +91,8 @@ export default function defineTests(lab: ServiceLab): void {
 
 /** Runs each program on the local and on a remote node, beside another job, and stops it. */
 async function expectSaves(lab: ServiceLab, way: Way, programs: readonly string[]): Promise<void> {
+  // Unlike the other jobs, Slurm's are queued.
+  if (way.startsWith('scancel')) await lab.overstateCpus();
   const cases = ['h1', 'h2']
     .flatMap((node) => programs.map((each) => `${node}-${each}`))
     .toSorted();
