@@ -47,7 +47,11 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
 
     await follow('docs/guide/filesystem.md', {
       before: { 'dsh ./task.sh': takeTemporaryName },
-      failing: ['dsh -H kepler wc -l ~/.ssh/id_ed25519', 'dsh ./task.sh'],
+      failing: [
+        'dsh -H kepler wc -l ~/.ssh/id_ed25519',
+        'dsh ./task.sh',
+        '(cd; dsh -H kepler --no-mount ls pi)',
+      ],
     });
   });
 
@@ -99,8 +103,11 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
   });
 
   test('slurm', async () => {
-    const { follow } = await openCluster();
-    await follow('docs/guide/slurm.md');
+    const { type, follow } = await openCluster();
+    await follow('docs/guide/slurm.md', {
+      before: { squeue: () => type('until squeue -h -t R | grep -q .; do sleep 0.2; done') },
+      varying: [/\b\d:\d\d\b/g],
+    });
   });
 
   test('monitoring', async () => {

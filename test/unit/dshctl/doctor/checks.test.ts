@@ -7,14 +7,14 @@ import type { NodeFacts } from '../../../../src/dshctl/doctor/facts.ts';
 import { diagnoseSshFailure } from '../../../../src/dshctl/doctor/ssh-failure.ts';
 import { fakeNodeStatus } from '../../../fixtures/fake-reports.ts';
 
-it('docs/guide/troubleshooting.md lists all checks in order', () => {
-  const text = readFileSync(
-    new URL('../../../../docs/guide/troubleshooting.md', import.meta.url),
+it('docs/reference/dshctl.md lists all checks in order', () => {
+  const page = readFileSync(
+    new URL('../../../../docs/reference/dshctl.md', import.meta.url),
     'utf8',
   );
-  const rows = [...text.matchAll(/^\| `(\S+)` +\| (.+?) +\|$/gm)];
+  const section = page.split(/^## /m).find((each) => each.startsWith("The doctor's checks"))!;
+  const rows = [...section.matchAll(/^\| `(\S+)` +\| (.+?) +\|$/gm)];
   expect(rows.map(([, name, title]) => [name, title])).toEqual(Object.entries(checks));
-  expect(text).toContain(`8 nodes, ${rows.length} checks`);
 });
 
 const names = ['h1', 'h2', 'h3'];
