@@ -22,10 +22,12 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
 
   test('troubleshooting', async () => {
     const { follow } = await openReader(INSTALL_DSH, 'dshctl up kepler curie');
+    // An agent repairs the cluster by itself, and the doctor's own agent may do so before `dshctl up`.
+    await sudo('newton', "while pkill -KILL -u anna -f ' [-]-agent '; do sleep 0.1; done");
     await sudo('kepler', 'pkill -KILL -x dshd');
     await follow('docs/guide/troubleshooting.md', {
       failing: ['dshctl doctor'],
-      varying: [/(?<=^round-trip time ).*/g],
+      varying: [/(?<=^round-trip time ).*/g, /(?<=^kepler .*; dshd )(?:was started|is running)/g],
     });
   });
 
