@@ -52,8 +52,6 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
         'dsh ./task.sh',
         '(cd; dsh -H kepler --no-mount ls pi)',
       ],
-      // The length of a key depends on the name of the host that has made it.
-      varying: [/^\d+(?= \/home)/g],
     });
   });
 
