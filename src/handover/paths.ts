@@ -3,6 +3,7 @@ import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { systemDirectories } from '../core/system-directories.ts';
 import { readBootId } from '../os/boot-id.ts';
+import { isOnContainerDisk } from '../os/mounts/container-disk.ts';
 import { getLocalMounts } from '../os/mounts/local-mounts.ts';
 import { findMount, findServerPath } from '../os/mounts/mount-table.ts';
 import { isWritable } from '../os/read-files.ts';
@@ -25,6 +26,8 @@ export interface PathIdentity {
   readonly serverPath: string | undefined;
   /** Whether the file is on a network filesystem, if that is known. */
   readonly isNetwork: boolean | undefined;
+  /** Whether the file is erased with the container that the node runs in. */
+  readonly isOnContainerDisk: boolean;
 }
 
 /** The maximum length of a `#!` line, which is the kernel's BINPRM_BUF_SIZE. */
@@ -69,5 +72,6 @@ export function identify(path: string): PathIdentity | null {
     ctimeNs: String(ctimeNs),
     serverPath: findServerPath(mounts, realPath),
     isNetwork: findMount(mounts, realPath)?.isNetwork,
+    isOnContainerDisk: isOnContainerDisk(realPath, mounts),
   };
 }

@@ -72,6 +72,7 @@ export async function joinSnapshot(
   const { searchPath } = await checkReferences(session, request, snapshot, { isChained: true });
   await printNotices(session, request, snapshot);
   await session.call('join', record.directory);
+  await checkLocation(session, record.directory);
   return { ...describeUse(request, snapshot, record.directory, environmentPaths), searchPath };
 }
 
@@ -109,7 +110,7 @@ async function createRemoteSnapshot(
   if (notice) session.notify?.(notice);
 
   const [projectCopy, ...copies] = created.copies;
-  await checkLocation(session, projectCopy.path, created.isOnContainerDisk);
+  await checkLocation(session, projectCopy.path);
   // The trees come last, so that the node cannot override what is sent.
   return {
     project: { ...projectCopy, ...project },
@@ -118,11 +119,7 @@ async function createRemoteSnapshot(
 }
 
 /** Refuses a snapshot that needs this machine, and warns if it is erased with a container. */
-async function checkLocation(
-  session: HandoverSession,
-  path: string,
-  isOnContainerDisk: boolean,
-): Promise<void> {
+async function checkLocation(session: HandoverSession, path: string): Promise<void> {
   const { node, notify } = session;
   const [remote] = await session.call('identify', [path]);
   const local = identify(path);
@@ -133,9 +130,9 @@ async function checkLocation(
   }
   // If the caller is in the same container, fetching makes the results no safer.
   const isOnCallersDisk = local !== null && local.filesystemId === remote?.filesystemId;
-  if (isOnContainerDisk && !isOnCallersDisk) {
+  if (remote?.isOnContainerDisk && !isOnCallersDisk) {
     notify?.(
-      `${node} is a container, and the results will be on its own disk, which a provider may erase; fetch them before you stop it, or set XDG_DATA_HOME there to a volume and submit again`,
+      `${node} is a container, and the results will be on its own disk, which a provider may erase; fetch them before you stop it, and for new jobs, set XDG_DATA_HOME there to a volume`,
     );
   }
 }

@@ -7,7 +7,6 @@ import { machine } from 'node:os';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
 import { findVariable } from '../../core/wire/command.ts';
-import { isOnContainerDisk } from '../../os/mounts/container-disk.ts';
 import { fromBytes } from '../../os/processes/process-attributes.ts';
 import { readLines } from '../../os/streams/line-splitter.ts';
 import { printLine } from '../../os/streams/print.ts';
@@ -64,7 +63,7 @@ const handlers = {
     const dataHome = store.chooseDataHome(variable, lastDataHome);
     const copies = store.createSnapshot(dataHome, root, environments);
     pending = { directory: copies[0].path, environments };
-    return { dataHome, copies, isOnContainerDisk: isOnContainerDisk(copies[0].path) };
+    return { dataHome, copies };
   },
   join(directory: string) {
     if (!existsSync(directory)) throw new Error(`--after: the snapshot ${directory} is missing`);

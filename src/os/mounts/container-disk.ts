@@ -1,6 +1,5 @@
 /** Recognizes a container's own disk, which unlike a volume is erased with the container. */
 import { existsSync } from 'node:fs';
-import { getLocalMounts } from './local-mounts.ts';
 import { findMountPoint, type MountTable } from './mount-table.ts';
 
 /** The files that Docker and Podman create in each container, whatever their storage driver. */
@@ -16,7 +15,7 @@ const OVERLAY_SOURCE = 'overlay';
  */
 export function isOnContainerDisk(
   path: string,
-  mounts: MountTable = getLocalMounts().mounts,
+  mounts: MountTable,
   hasMarkerFile = MARKER_FILES.some((file) => existsSync(file)),
 ): boolean {
   const isContainer = hasMarkerFile || mounts.get('/')?.source === OVERLAY_SOURCE;

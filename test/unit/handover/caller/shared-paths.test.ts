@@ -6,7 +6,13 @@ import type { PathIdentity } from '../../../../src/handover/paths.ts';
 type Case = [name: string, local: Partial<PathIdentity>, remote: Partial<PathIdentity>];
 
 const host = { name: 'kepler', destination: 'ann@10.0.0.2', isLocal: false };
-const file = { realPath: '/data/a', inode: '2', ctimeNs: '5', serverPath: undefined };
+const file = {
+  realPath: '/data/a',
+  inode: '2',
+  ctimeNs: '5',
+  serverPath: undefined,
+  isOnContainerDisk: false,
+};
 
 function compare([, local, remote]: Case): boolean {
   return isShared(
