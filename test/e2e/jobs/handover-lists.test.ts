@@ -138,9 +138,12 @@ describe('a job that was handed over', {
   test('is no longer followed after dshctl down', async () => {
     await handOver('sleep 600');
     await sh('dshctl down --force h2');
+    const waitForServiceExit = () => sh('while pgrep -x dsh-job-service; do sleep 0.2; done');
+    // A poll that began before the node left may still be logging in.
+    await waitForServiceExit();
     const logins = countLogins();
     expect(await list()).toEqual([]);
-    await sh('while pgrep -x dsh-job-service; do sleep 0.2; done');
+    await waitForServiceExit();
     expect(countLogins()).toBe(logins);
   });
 

@@ -78,11 +78,10 @@ describe('two idle nodes with two CPUs each', { tags: [...batchTags, 'make'] }, 
     expect(findPeak(log)).toBeLessThanOrEqual(4);
   });
 
-  const readExample = (page: string, heading: string): string =>
-    readDocSection(`docs/guide/${page}.md`, heading).blocks[0]!;
+  const [manyFiles] = readDocSection('docs/guide/integrations.md', 'Process many files').blocks;
   test.for([
     ['resource requests', 20, 'seq 20 | xargs -P16 -I{} dsh --mem 4G --cpus 2 Rscript fit.R {};'],
-    ['xargs and parallel', 40, readExample('integrations', 'Process many files')],
+    ['xargs and parallel', 40, manyFiles!],
     [
       'an array',
       201,
@@ -90,7 +89,7 @@ describe('two idle nodes with two CPUs each', { tags: [...batchTags, 'make'] }, 
       dsh --detach --after "$fits" python3 plot.py;`,
     ],
     ['a loop', 200, 'for n in $(seq 200); do dsh -q --detach --wait python3 fit.py $n; done;'],
-    ['sbatch', 20, readExample('slurm', 'Run sbatch scripts without Slurm')],
+    ['sbatch', 20, "sbatch --array=1-20%4 --wrap 'python3 fit.py $SLURM_ARRAY_TASK_ID';"],
   ] as const)(
     'a sweep with %s runs all %d points',
     { tags: ['parallel'] },
