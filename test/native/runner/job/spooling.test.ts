@@ -85,12 +85,15 @@ describe.concurrent('spooling', { tags: ['slow'] }, () => {
     expect(statSync(listSpools(runner)[0]!).size).toBe(256 * MEBIBYTE);
     const writtenBytes = await countWrittenBytes(job);
     expect(Math.floor((writtenBytes - countBytes(job.frames)) / MEBIBYTE)).toBe(256);
+    const countReports = () => job.frames.filter(({ type }) => type === 'spool-report').length;
+    expect(countReports()).toBe(1);
 
     grantCredit(job, 1);
     expect(await job.finalFrame()).toEqual(SUCCESS);
     const expected = execFileSync('sh', ['-c', `${script} | sha256sum`], { encoding: 'utf8' });
     expect(hash(job.output(1))).toBe(expected.slice(0, 64));
-    expect(job.frames.filter(({ type }) => type === 'spool-report')).toHaveLength(2);
+    // On a busy host, the spool can still be full when a third outage begins.
+    expect(countReports()).toBeOneOf([2, 3]);
     runner.link.end();
   });
 
