@@ -8,7 +8,7 @@ import * as fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
 import { readDigests } from '../../../src/project/listing.ts';
 import { preloadAddon } from '../../fixtures/addon.ts';
-import { type Fetch, World } from '../../fixtures/fetch-world.ts';
+import { type Fetch, hideOtherProcesses, World } from '../../fixtures/fetch-world.ts';
 import {
   type Edit,
   edits,
@@ -20,6 +20,7 @@ import {
 import { useSimulatedKills } from '../../fixtures/simulated-kill.ts';
 
 useSimulatedKills();
+hideOtherProcesses();
 beforeAll(() => void preloadAddon());
 
 const RUNS = Number(process.env['DSH_TEST_FETCH_RUNS'] ?? 100);
