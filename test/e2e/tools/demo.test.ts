@@ -146,7 +146,8 @@ describe('npm run demo -- COMMAND', () => {
 
   test('stops the daemons even if the command has emptied TMPDIR', async () => {
     const { run, listLeftovers } = createUser();
-    const { status, stderr } = await run('dsh true; rm -r "$TMPDIR"/*');
+    // The agent and the daemons still create and remove files there, which can make rm fail.
+    const { status, stderr } = await run('dsh true; until rm -rf "$TMPDIR"/*; do :; done');
     expect(status, stderr).toBe(0);
     await waitUntil('the demo to be removed', () => listLeftovers().length === 0);
   });
