@@ -17,7 +17,7 @@ import {
   simpleEdits,
   subtract,
 } from '../../fixtures/random-edits.ts';
-import { useSimulatedKills } from '../../fixtures/simulated-kill.ts';
+import { crash, useSimulatedKills } from '../../fixtures/simulated-kill.ts';
 
 useSimulatedKills();
 hideOtherProcesses();
@@ -68,6 +68,15 @@ const listOf = (...events: fc.Arbitrary<Event>[]) =>
   fc.array(fc.oneof(...events), { maxLength: 20, size: 'max' });
 
 const options = { tags: ['slow', 'rsync'], timeout: 60_000 + RUNS * 2000 };
+
+test('a simulated kill reaches the modules that have imported node:fs', ({ onTestFinished }) => {
+  const { root } = new World([]);
+  crash.changesLeft = 0;
+  onTestFinished(() => {
+    crash.changesLeft = Infinity;
+  });
+  expect(() => fs.mkdirSync(`${root}/new`)).toThrow('killed');
+});
 
 test('several fetches equal one at the end', options, async () => {
   let removedCount = 0;
