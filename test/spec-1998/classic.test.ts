@@ -113,7 +113,9 @@ describe('with rsh', {
     // Allows every login, but only in the mount namespace of the test's own server.
     const pam = ['auth', 'account', 'session'].map((kind) => `${kind} required pam_permit.so\n`);
     writeFileSync(`${root}/pam`, pam.join(''));
-    const start = 'mount --bind pam /etc/pam.d/rsh && exec "$@"';
+    // Keeps the login from running the startup files of the real account, which may hang or print.
+    writeFileSync(`${root}/passwd`, `root:x:0:0::${root}:/bin/sh\n`);
+    const start = 'mount --bind pam /etc/pam.d/rsh && mount --bind passwd /etc/passwd && exec "$@"';
     const node = [process.execPath, '--input-type=module', '-e', inetd, lab.host('h2').address];
     server = spawn('unshare', ['--mount', 'sh', '-c', start, 'sh', ...node], {
       cwd: root,
