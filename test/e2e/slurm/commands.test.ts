@@ -22,7 +22,8 @@ const scripts = {
     wait_job $j; cat order; ls | sed s/-$j/-J/`,
   'squeue formats': `j=$(submit -H -p all -J a-long-name -t 1-2 -c2 -a 1-4,9%2 --wrap true); scancel \${j}_2
     { squeue -j $j; squeue -j $j -o 'x%.5j|%12T|%l|%C|%K'; squeue -j $j -O name,state:.9; squeue -hrj $j -o %i; } | sed "s/ *\${j}_/J_/"; scancel $j`,
-  sinfo: `sinfo | head -n 1; sinfo -o '%n %a %l'; scontrol show hostnames 'a[08-10,3],b'`,
+  // Slurm orders the nodes by their state, which the jobs of the other scripts change.
+  sinfo: `sinfo | head -n 1; sinfo -o '%n %a %l' | sort; scontrol show hostnames 'a[08-10,3],b'`,
   signals: `echo 'trap "echo $1 >>got" USR1; touch $1; until [ -e over ]; do sleep 0.1; done' >catch
     j=$(submit --wrap 'srun sh catch step & set script; . ./catch'); await '[ -e step -a -e script ]'
     scancel -s USR1 $j; await '[ -s got ]'; scancel -b -s USR1 $j; await 'grep -q script got'; cat got; scancel $j; outcome $j | cut -d' ' -f1`,
