@@ -1,4 +1,4 @@
-/** Tests the decoders against stored messages. See "Compatibility fixtures" in CONTRIBUTING.md. */
+/** Tests the decoders against stored messages. See "Upgrades" in CONTRIBUTING.md. */
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../../src/core/cluster/cluster.ts';
 import { frameTypes } from '../../../../src/core/wire/frame.ts';
@@ -15,12 +15,16 @@ import {
   listFiles,
   listMissing,
   readFixtures,
+  removeOutdated,
   storeMissing,
   verifyChecksums,
 } from '../../../fixtures/wire/store.ts';
 
 const protocols = [packets, frames, fields, ...lineProtocols];
-if (process.env['STORE_WIRE_FIXTURES']) for (const protocol of protocols) storeMissing(protocol);
+if (process.env['STORE_FIXTURES']) {
+  for (const protocol of protocols) storeMissing(protocol);
+  removeOutdated(protocols);
+}
 
 test('no stored fixture has been modified or removed', () => {
   expect(verifyChecksums).not.toThrow();
@@ -43,15 +47,11 @@ describe.each(protocols)('$file', (protocol) => {
 });
 
 test('a daemon refuses the packets of all other versions as `version`', () => {
-  const datagrams = listFiles()
-    .filter((file) => file.startsWith('packets-'))
-    .flatMap(readFixtures)
+  const datagrams = readFixtures(packets.file)
     .map(({ encoded }) => fromHex(encoded))
-    .flatMap((bytes) => [
-      bytes,
-      ...[-1, 1].map((offset) => bytes.with(packetOffsets.version, PACKET_VERSION + offset)),
-    ])
-    .filter((bytes) => bytes[packetOffsets.version] !== PACKET_VERSION);
+    .flatMap((bytes) =>
+      [-1, 1].map((offset) => bytes.with(packetOffsets.version, PACKET_VERSION + offset)),
+    );
   const cluster = createVirtualCluster({ nodes: [{ name: 'h1' }, { name: 'h2' }] });
   for (const bytes of datagrams) {
     cluster.feed('h1', { type: 'datagram', from: nodeId('h2'), bytes });
@@ -60,9 +60,12 @@ test('a daemon refuses the packets of all other versions as `version`', () => {
   expect(datagrams.filter((bytes) => decodeHandshake(bytes))).toEqual([]);
 });
 
-test('the HELLO frame of every version decodes, so that a mismatch can be reported', () => {
-  for (const file of listFiles().filter((each) => each.startsWith('frames-'))) {
-    const { encoded, value } = readFixtures(file).find(({ name }) => name === 'hello')!;
-    expect(decodeToJson(frames, encoded)).toMatchObject(value);
-  }
+test('only the current version of each protocol has fixtures', () => {
+  expect(listFiles()).toEqual(protocols.map(({ file }) => file).toSorted());
+});
+
+test('the HELLO frame of another version decodes, so that a mismatch can be reported', () => {
+  expect(decodeToJson(frames, '0000000800000007010000000600000003')).toMatchObject({
+    frame: { type: 'hello', version: 6 },
+  });
 });
