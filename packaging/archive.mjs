@@ -19,6 +19,7 @@ import {
 import { machine as localArchitecture } from 'node:os';
 import { execa, ExecaError } from 'execa';
 import { installedPaths, writeDigest } from '../tools/build/digest.mjs';
+import { addLibatomic } from '../tools/build/libatomic.mjs';
 import { architectures } from './architectures.mjs';
 import { checkCompiler, copyPrograms, crossBuild } from './cross-build.mjs';
 import { extractFile, findVerifiedTarball } from './node-tarballs.mjs';
@@ -74,6 +75,7 @@ function copyPortableFiles() {
 async function addCurrentBuild() {
   const built = `dist/${localArchitecture()}`;
   await copyPrograms(built, `${tree}/${built}`, 'strip');
+  await addLibatomic(`${tree}/${built}`);
   const { stdout } = await execa`${built}/node dist/inspect-node.cjs`;
   if (stdout.startsWith('shared ')) return;
   copyFileSync(`${built}/node`, `${tree}/${built}/node`);

@@ -2,6 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { availableParallelism, machine } from 'node:os';
 import { execa } from 'execa';
+import { addLibatomic } from '../tools/build/libatomic.mjs';
 import { nativePrograms } from '../tools/build/native-programs.mjs';
 
 /** @import { Architecture } from './architectures.mjs' */
@@ -18,7 +19,7 @@ export async function checkCompiler({ unameName, debianPackages }) {
 }
 
 /**
- * Compiles the programs in `build/ARCH`, and copies them to a new directory.
+ * Compiles the programs in `build/ARCH`, and copies them and libatomic to a new directory.
  *
  * @param {Architecture} architecture
  * @param {string} target A directory `dist/ARCH`.
@@ -31,6 +32,7 @@ export async function crossBuild({ unameName }, target) {
   const env = unameName === machine() ? {} : { CFLAGS: '', CPPFLAGS: '', LDFLAGS: '' };
   await execa({ env })`make -s -j${availableParallelism()} -C native ${settings}`;
   await copyPrograms(directory, target, `${unameName}-linux-gnu-strip`);
+  await addLibatomic(target, `${unameName}-linux-gnu-gcc`);
 }
 
 /**

@@ -30,6 +30,7 @@ enum {
 
 #define AGENT_SOCKET_NAME "agent-19.sock"
 #define HIDDEN_VARIABLE_PREFIX "DSH_HIDDEN_"
+#define LIBATOMIC_PRELOAD "$ORIGIN/libatomic.so.1"
 #define DAEMON_SOCKET_NAME "dshd.sock"
 #define SYSTEM_SOCKET "/run/dsh/dshd.sock"
 #define NODE_DIRECTORIES_FILE "/etc/dsh/directories"

@@ -7,9 +7,11 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "constants.generated.h"
@@ -112,6 +114,36 @@ static void hide_nodejs_variables(void)
 		}
 }
 
+/* Returns whether libatomic is in one of the directories that the dynamic loader always searches. */
+static bool has_system_libatomic(void)
+{
+	struct utsname system;
+	char multiarch_path[PATH_MAX];
+	uname(&system);
+	snprintf(multiarch_path, sizeof multiarch_path, "/usr/lib/%s-linux-gnu/libatomic.so.1",
+	         system.machine);
+	return access(multiarch_path, F_OK) == 0 || access("/usr/lib64/libatomic.so.1", F_OK) == 0;
+}
+
+/*
+ * Makes a copied Node.js load this installation's libatomic, which minimal systems lack.
+ * src/os/processes/bundled-library.ts removes the setting before any other process can inherit it.
+ */
+static void preload_libatomic_if_needed(void)
+{
+	char path[PATH_MAX];
+	if (has_system_libatomic() || !build_installed_path(1, "libatomic.so.1", path) ||
+	    access(path, R_OK) < 0)
+		return;
+	const char *others = getenv("LD_PRELOAD");
+	char *value = allocate(sizeof LIBATOMIC_PRELOAD + (others == NULL ? 0 : 1 + strlen(others)), 1);
+	strcpy(value, LIBATOMIC_PRELOAD);
+	if (others != NULL)
+		strcat(strcat(value, ":"), others);
+	setenv("LD_PRELOAD", value, 1);
+	free(value);
+}
+
 void exec_nodejs(char *const arguments[])
 {
 	char nodejs[PATH_MAX];
@@ -121,8 +153,11 @@ void exec_nodejs(char *const arguments[])
 	signal(SIGUSR1, SIG_IGN);
 	if (!build_installed_path_or_report(1, "node", nodejs))
 		return;
-	if (lstat(nodejs, &(struct stat){0}) < 0)
+	struct stat status;
+	if (lstat(nodejs, &status) < 0)
 		build_installed_path(3, "packaging/system-node", nodejs);
+	else if (S_ISREG(status.st_mode))
+		preload_libatomic_if_needed();
 	/*
 	 * The lock's descriptor must survive the exec. Node.js then marks it close-on-exec, so child processes
 	 * do not inherit the lock.

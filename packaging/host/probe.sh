@@ -18,7 +18,6 @@ main() {
   report arch "$arch"
   report connection "${SSH_CONNECTION-}"
   report libc "$(getconf GNU_LIBC_VERSION 2>/dev/null)"
-  has_library libatomic.so.1 || report missing libatomic
   report uid "$(id -u)"
   if [ -n "$is_system" ]; then report_foreign_files; else check_private_directory; fi
   report_membership /etc/dsh
@@ -31,11 +30,6 @@ main() {
 }
 
 report() { printf 'dsh-%s %s\n' "$1" "$2"; }
-
-# Succeeds unless the dynamic loader complains that it cannot find the library $1.
-has_library() {
-  ! LD_PRELOAD=$1 env true 2>&1 | grep -qF "$1"
-}
 
 # The daemon's socket is in the temporary directory, wherever the programs are.
 check_private_directory() {
@@ -106,7 +100,10 @@ report_runtimes() {
 # Prints the version of the Node.js at $1, or nothing if it does not run. Standard input is
 # redirected because it holds the rest of this script.
 node_version() {
-  NODE_OPTIONS='' "$1" --version </dev/null 2>/dev/null | grep -xm1 'v[0-9][^ ]*'
+  nodejs=$1
+  # A Node.js that dsh has copied may need the library that its launcher provides.
+  [ ! -e "$1" ] || [ ! -x "${1%/*}/dsh-node" ] || nodejs=${1%/*}/dsh-node
+  NODE_OPTIONS='' "$nodejs" --version </dev/null 2>/dev/null | grep -xm1 'v[0-9][^ ]*'
 }
 
 # Prints `KIND PREFIX` for a new installation of $1 KiB, or `none REASON`.

@@ -5,6 +5,11 @@
 
 /** Precedes the names of the environment variables that are hidden from dsh's own Node.js. */
 export const HIDDEN_VARIABLE_PREFIX = 'DSH_HIDDEN_';
+/**
+ * The LD_PRELOAD entry that gives dsh's own Node.js the libatomic beside it, on a host that has none.
+ * The dynamic loader expands `$ORIGIN`.
+ */
+export const LIBATOMIC_PRELOAD = '$ORIGIN/libatomic.so.1';
 /** The file name of a daemon's control socket. */
 export const DAEMON_SOCKET_NAME = 'dshd.sock';
 /** The control socket of the system-wide daemon. */

@@ -1,13 +1,14 @@
 /**
  * Builds the architecture-specific files in `dist/ARCH`: the client, the programs that
- * `bin/dshexec` executes, and a symlink to the Node.js executable that runs this script. This
- * script is the last build step, so it also collects the licenses and writes `dist/digest`, a hash
+ * `bin/dshexec` executes, a symlink to the Node.js executable that runs this script, and its
+ * libatomic. This script is the last build step, so it also collects the licenses and writes `dist/digest`, a hash
  * of the files that dsh installs.
  */
 import { copyFileSync, mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import { availableParallelism, machine } from 'node:os';
 import { execa } from 'execa';
 import { writeDigest } from './digest.mjs';
+import { addLibatomic } from './libatomic.mjs';
 import { copyLicenses } from './licenses.mjs';
 import { nativePrograms } from './native-programs.mjs';
 import { projectDirectory } from './process.mjs';
@@ -29,6 +30,7 @@ for (const name of nativePrograms) {
 
 symlinkSync(process.execPath, `${target}/node.new`);
 renameSync(`${target}/node.new`, `${target}/node`);
+await addLibatomic(target);
 
 copyLicenses();
 writeDigest(projectDirectory);

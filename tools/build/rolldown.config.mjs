@@ -7,6 +7,19 @@ import { projectDirectory } from './process.mjs';
 const { version } = JSON.parse(readFileSync(`${projectDirectory}/package.json`, 'utf8'));
 const schemaConverterStub = `${projectDirectory}/src/dshd/http/no-converters.ts`;
 
+/**
+ * A plugin that makes `src/os/processes/startup.ts` the first import of each program, so that none
+ * can lack it.
+ * @type {import('rolldown').Plugin}
+ */
+const startupPlugin = {
+  name: 'startup',
+  transform(code, id) {
+    if (!this.getModuleInfo(id)?.isEntry) return undefined;
+    return `import ${JSON.stringify(`${projectDirectory}/src/os/processes/startup.ts`)}; ${code}`;
+  },
+};
+
 const common = {
   platform: 'node',
   // The simulator's mutation tests call rolldown at run time, to bundle src/core with deliberate
@@ -18,7 +31,7 @@ const common = {
       '@standard-community/standard-openapi': schemaConverterStub,
     },
   },
-  plugins: [bundledLicensesPlugin],
+  plugins: [bundledLicensesPlugin, startupPlugin],
   transform: {
     define: { DSH_VERSION: JSON.stringify(version), 'process.env.NODE_ENV': '"production"' },
   },
@@ -90,6 +103,7 @@ const agent = {
 const inspectNodejs = {
   ...agent,
   input: { 'inspect-node': 'src/dshctl/up/inspect-nodejs.ts' },
+  plugins: [bundledLicensesPlugin],
 };
 
 // A build waits for its summary, and a command for its copy, so these also get the format that starts faster.
@@ -100,7 +114,7 @@ const buildReport = { ...agent, input: { 'build-report': 'src/build-report/main.
 const api = {
   ...common,
   input: 'src/api/index.ts',
-  plugins: [...common.plugins, apiFilesPlugin],
+  plugins: [bundledLicensesPlugin, apiFilesPlugin],
   output: { dir: 'dist', format: 'cjs', strict: true, entryFileNames: '[name].cjs' },
 };
 

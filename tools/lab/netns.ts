@@ -36,7 +36,7 @@ export interface NetnsOptions extends LabOptions {
    */
   readonly hasSeparateRoots?: boolean;
   /** With `hasSeparateRoots`, the root filesystem in `build/`. Default: `debian`. */
-  readonly rootfs?: 'debian' | 'debian-workloads' | 'debian-applications';
+  readonly rootfs?: 'debian' | 'debian-minbase' | 'debian-workloads' | 'debian-applications';
   /**
    * With `hasSeparateRoots`, the name of one host that differs from the others: its root filesystem
    * has another Debian release and no compiler.

@@ -33,9 +33,13 @@ export const capabilityProbes = {
   'cpu-quota': canLimitCpu,
   'cgroup-v1': () =>
     ['cpu/cgroup.procs', 'memory/memory.limit_in_bytes'].every(isCgroupFileWritable),
+  // A shallow clone lacks the earlier releases (`test/fixtures/releases/builds.ts`).
+  'git-history': () =>
+    readOutput(['git', '-C', projectDirectory, 'cat-file', '-t', '0b923713']) !== undefined,
   // The minimal Debian root filesystems for lab hosts (debian-root.mjs).
   'debian-root': () => existsSync(`${projectDirectory}/build/debian`),
   'other-debian-root': () => existsSync(`${projectDirectory}/build/debian-other`),
+  'minbase-root': () => existsSync(`${projectDirectory}/build/debian-minbase`),
   'workload-root': () =>
     existsSync(`${projectDirectory}/build/debian-workloads/srv/node-project/node_modules`),
   'application-root': () => existsSync(`${projectDirectory}/build/debian-applications`),

@@ -3,7 +3,7 @@
  * hosts that must share no files with the underlying system. `build/debian` uses the underlying system's
  * Debian release and has a compiler. `build/debian-other` uses a different release and has no
  * compiler. `build/debian-workloads` has the programs of `tools/lab/workloads.ts`, and
- * `build/debian-applications` has database servers and Jupyter.
+ * `build/debian-applications` has database servers and Jupyter. `build/debian-minbase` has only sshd.
  * All come from the underlying system's apt repositories. Must run as the root user.
  */
 import { spawn } from 'node:child_process';
@@ -20,7 +20,7 @@ import {
 import { extname } from 'node:path';
 import { projectDirectory, readOutput, run, log } from '../build/process.mjs';
 
-const basePackages = ['openssh-server', 'iproute2', 'libatomic1', 'uidmap'];
+const basePackages = ['openssh-server', 'iproute2', 'uidmap'];
 // systemd-tmpfiles is included because it cleans /tmp on most systems.
 const buildPackages = ['gcc', 'libc6-dev', 'make', 'systemd-standalone-tmpfiles'];
 // Common developer tools (`test/fixtures/everyday-commands.txt`).
@@ -57,6 +57,11 @@ export function ensureDefaultRoot() {
 export function ensureOtherRoot() {
   const release = readHostRelease() === 'trixie' ? 'bookworm' : 'trixie';
   return ensureDebianRoot('debian-other', [...basePackages, 'apparmor'], release);
+}
+
+/** Creates `build/debian-minbase` if needed, and resolves to whether it exists. */
+export function ensureMinbaseRoot() {
+  return ensureDebianRoot('debian-minbase', ['openssh-server']);
 }
 
 /** Creates `build/debian-applications` if needed, and resolves to whether it exists. */

@@ -4,6 +4,7 @@ import { testPackages } from './debian-packages.mjs';
 import {
   ensureApplicationRoot,
   ensureDefaultRoot,
+  ensureMinbaseRoot,
   ensureOtherRoot,
   ensureWorkloadRoot,
 } from './debian-root.mjs';
@@ -13,6 +14,7 @@ import { sourceNames } from './debian-sources.mjs';
 export const rootFilesystems = {
   'debian-root': ensureDefaultRoot,
   'other-debian-root': ensureOtherRoot,
+  'minbase-root': ensureMinbaseRoot,
   'workload-root': ensureWorkloadRoot,
   'application-root': ensureApplicationRoot,
 };

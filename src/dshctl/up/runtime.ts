@@ -17,8 +17,6 @@ export interface NodejsFacts {
   readonly runtimes: readonly HostNodejs[];
   /** The host's C library, such as `glibc 2.36`. Empty if it is not glibc. */
   readonly libc: string;
-  /** Whether the host has libatomic, which the official Node.js builds load. */
-  readonly hasLibatomic: boolean;
   /**
    * Whether the local dsh installation has a self-contained Node.js that it can send to a host of
    * this architecture.
@@ -44,30 +42,20 @@ const INSTALL_ADVICE = `install Node.js ${NODE_VERSION_MIN} or later on the host
  * @throws If the host has no supported Node.js and none can be sent.
  */
 export function chooseNodejs(facts: NodejsFacts): string | undefined {
-  const { runtimes, canSend, localVersion } = facts;
+  const { runtimes, libc, canSend, localVersion } = facts;
   const sameVersion = runtimes.find(({ version }) => version === localVersion);
   if (sameVersion) return sameVersion.path;
-  const libraryProblem = checkLibraries(facts);
-  if (canSend && !libraryProblem) return undefined;
+  if (canSend && isVersionAtLeast(libc.replace('glibc ', ''), GLIBC_MIN)) return undefined;
   const supported = runtimes.find(({ version }) => isVersionAtLeast(version, NODE_VERSION_MIN));
   if (supported) return supported.path;
 
-  if (canSend) throw new Error(libraryProblem);
+  if (canSend) {
+    const problem = `the host has ${libc || 'no glibc'}; the Node.js that dsh would copy needs glibc ${GLIBC_MIN} or later`;
+    throw new Error(`${problem}, so ${INSTALL_ADVICE}`);
+  }
   throw new Error(
     `${describeMissingNodejs(runtimes)}; ${INSTALL_ADVICE}, or set DSH_NODEJS to its path on that host`,
   );
-}
-
-/** Returns why a copy of Node.js would not run on the host, or undefined if it would. */
-function checkLibraries({ libc, hasLibatomic }: NodejsFacts): string | undefined {
-  if (!isVersionAtLeast(libc.replace('glibc ', ''), GLIBC_MIN)) {
-    const problem = `the host has ${libc || 'no glibc'}; the Node.js that dsh would copy needs glibc ${GLIBC_MIN} or later`;
-    return `${problem}, so ${INSTALL_ADVICE}`;
-  }
-  if (!hasLibatomic) {
-    return 'the host lacks libatomic.so.1, which Node.js needs; as root, run: apt-get install libatomic1 (or dnf install libatomic)';
-  }
-  return undefined;
 }
 
 function describeMissingNodejs([first]: readonly HostNodejs[]): string {

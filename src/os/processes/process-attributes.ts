@@ -2,6 +2,7 @@
 import { readFileSync, readlinkSync, statSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import type { Launch } from '../../core/wire/job-service.ts';
+import { removeBundledLibrary } from './bundled-library.ts';
 
 /** The two numeric columns of /proc/PID/limits. */
 const SOFT_AND_HARD_LIMIT = / (-?\d+) +(-?\d+) /g;
@@ -28,9 +29,17 @@ export function readLaunch(pid: number): Launch {
   return {
     ...readAttributes(pid),
     arguments: readStrings(pid, 'cmdline').slice(1),
-    environment: readStrings(pid, 'environ'),
+    environment: readStrings(pid, 'environ').flatMap(restorePreload),
     directory: readlinkSync(`/proc/${pid}/cwd`, 'latin1'),
   };
+}
+
+/** Undoes the preloading of dsh's own library in a `NAME=value` entry, because /proc still shows it. */
+function restorePreload(entry: string): string[] {
+  const prefix = 'LD_PRELOAD=';
+  if (!entry.startsWith(prefix)) return [entry];
+  const value = removeBundledLibrary(entry.slice(prefix.length));
+  return value === undefined ? [] : [prefix + value];
 }
 
 /** Returns a field of /proc/PID/status, or an empty string. */

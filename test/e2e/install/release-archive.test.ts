@@ -25,6 +25,7 @@ import {
   expectHardenedObject,
   expectLicenses,
   nativePrograms,
+  readElf,
 } from '../../fixtures/release-checks.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
@@ -127,6 +128,9 @@ describe('the release archive', {
       fakeNode(tarball),
     );
     for (const name of nativePrograms) expectFullRelro(`${dist}/${architecture}/${name}`);
+    expect(readElf('--file-header', `${dist}/${architecture}/libatomic.so.1`)).toMatch(
+      architecture === 'x86_64' ? /X86-64/ : /AArch64/,
+    );
     expectHardenedObject(
       `${projectDirectory}/build/${architecture}/fs/node/namespace/mount-namespace.o`,
     );

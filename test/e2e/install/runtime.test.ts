@@ -52,22 +52,6 @@ describe('a self-contained Node.js', { tags }, () => {
     expect(await failToAddH2('DSH_NODEJS=/no/node')).toBe(`/no/node does not run; ${fix}`);
   });
 
-  test('is neither copied to a host without libatomic nor installed there', async () => {
-    const library = `/usr/lib/${machine()}-linux-gnu/libatomic.so.1`;
-    const advice = 'as root, run: apt-get install libatomic1 (or dnf install libatomic)';
-    await fresh.run('h2', `mv ${library} /root`);
-    try {
-      expect(await failToAddH2()).toBe(
-        `the host lacks libatomic.so.1, which Node.js needs; ${advice}`,
-      );
-      await expect(fresh.install('h2', user)).rejects.toThrow(
-        `No such file or directory; ${advice}`,
-      );
-    } finally {
-      await fresh.run('h2', `mv /root/libatomic.so.1 ${library}; rm -rf ~${user}/dsh-*`);
-    }
-  });
-
   test('is copied to a host without Node.js, which then runs a build', async () => {
     expect(await runOk('h1', 'dshctl up h2')).toMatch(/no problems\n$/);
     expect(await runOk('h1', `stat -c %F ${localRuntime}`)).toBe('regular file\n');
@@ -84,6 +68,47 @@ describe('a self-contained Node.js', { tags }, () => {
       dshctl up`,
     );
     expect(await runOk('h2', identify)).toBe(`dsh-bbbbbbbbbbbb\n${inode}\n`);
+  });
+});
+
+describe("Debian's minbase with only sshd", { tags: [...tags, 'minbase-root'] }, () => {
+  const showLibraries = 'cat /proc/$(cat /tmp/dsh-$UID/dshd.pid)/maps | grep -om1 "/.*libatomic.*"';
+  beforeAll(async () => {
+    fresh = await startFreshHosts(['h1', 'h2'], { rootfs: 'debian-minbase' });
+  });
+  afterAll(async () => fresh.close());
+
+  test('takes the archive and dshctl up, although it lacks libatomic', async () => {
+    for (const host of ['h1', 'h2']) {
+      expect((await fresh.run(host, 'ldconfig -p | grep -c libatomic')).stdout).toBe('0\n');
+    }
+    await fresh.install('h1', user);
+    await runOk('h1', 'dshctl up h2');
+    expect(await runOk('h1', 'dshctl up')).toMatch(/^h2 +found dsh/m);
+    expect(await runOk('h1', 'dsh -x h1 hostname')).toBe('h2\n');
+    expect(await runOk('h2', showLibraries)).toMatch(/^\/var\/tmp\/dsh-/);
+  });
+
+  test.each([
+    ['', 'unset'],
+    ['LD_PRELOAD=', ''],
+    ['LD_PRELOAD=libm.so.6', 'libm.so.6'],
+  ])("hides dsh's libatomic from commands, with the setting '%s'", async (setting, expected) => {
+    const output = await runOk(
+      'h1',
+      `cd "$(mktemp -d -p ~)"; slurm=~/.local/lib/dsh/bin/slurm; ${setting && `export ${setting}`}
+      printf '#!/bin/sh\necho "\${LD_PRELOAD-unset}" >>seen\n' >show; chmod +x show
+      dsh -H h2 ./show; dshctl wait $(dsh --detach ./show); $slurm/sbatch -W show >&2; $slurm/srun ./show
+      wc -l <seen; DSH_RSH=./show dshctl up other >&2 || :; sort -u seen`,
+    );
+    expect(output).toBe(`4\n${expected}\n`);
+  });
+
+  test("prefers the host's libatomic, once it has one", async () => {
+    const library = `/usr/lib/${machine()}-linux-gnu/libatomic.so.1`;
+    await fresh.run('h2', `cp /var/tmp/dsh-*/lib/dsh/dist/*/libatomic.so.1 ${library}`);
+    await runOk('h1', 'dshctl down h2; dshctl up h2');
+    expect(await runOk('h2', showLibraries)).toBe(`${library}\n`);
   });
 });
 

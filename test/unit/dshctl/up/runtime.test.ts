@@ -15,7 +15,6 @@ const newer = { path: '/opt/newer/node', version: 'v27.0.0' };
 const defaults = {
   runtimes: [],
   libc: 'glibc 2.36',
-  hasLibatomic: true,
   canSend: true,
   localVersion: same.version,
 };
@@ -25,7 +24,6 @@ test.each<[string, Partial<NodejsFacts>, string | undefined]>([
   ['a different version gets the local Node.js', { runtimes: [old, newer] }, undefined],
   ['the same version uses its own Node.js', { runtimes: [newer, same] }, same.path],
   ['musl uses its own Node.js', { runtimes: [newer], libc: '' }, newer.path],
-  ['no libatomic uses its own Node.js', { runtimes: [newer], hasLibatomic: false }, newer.path],
   ['an old glibc uses its own Node.js', { runtimes: [newer], libc: 'glibc 2.17' }, newer.path],
   [
     'a recent Node.js uses it if the local one cannot be sent',
@@ -38,7 +36,6 @@ test.each<[string, Partial<NodejsFacts>, string | undefined]>([
 
 test.each<[Partial<NodejsFacts>, RegExp]>([
   [{ libc: '' }, /^the host has no glibc; .* install Node\.js 26 or later on the host$/],
-  [{ hasLibatomic: false }, /^the host lacks libatomic\.so\.1, .* apt-get install libatomic1 /],
   [{ canSend: false }, /^Node\.js is not on the PATH .* set DSH_NODEJS /],
   [
     { canSend: false, runtimes: [old] },
