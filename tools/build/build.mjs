@@ -23,7 +23,13 @@ export function ensureNpmPackages() {
   argv.push('--cache=build/npm-cache');
   log(`installing npm packages: ${argv.join(' ')}`);
   // `npm pack` prints its result on stdout, and passes its options on in the environment.
-  const env = { ...process.env, npm_config_dry_run: 'false' };
+  // `npm install -g` does that too, when it builds a git URL.
+  const env = {
+    ...process.env,
+    npm_config_dry_run: 'false',
+    npm_config_global: 'false',
+    npm_config_location: 'project',
+  };
   if (!run(argv, { env, stdio: ['ignore', 2, 2] })) throw new Error('npm install failed');
 }
 
