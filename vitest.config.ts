@@ -29,7 +29,11 @@ function project(
       // No module has state that could leak between test files, and reloading all modules is slow.
       // So tests must not use `vi.mock`, which would leak, and miss modules that are already loaded.
       isolate: false,
-      setupFiles: ['test/fixtures/seed.ts', 'test/fixtures/worker-exit.ts'],
+      setupFiles: [
+        'test/fixtures/seed.ts',
+        'test/fixtures/version.ts',
+        'test/fixtures/worker-exit.ts',
+      ],
       tags,
       ...overrides,
     },

@@ -9,6 +9,7 @@
 #   home_state   the state directory, relative to the home directory
 #   home_config  the configuration directory, likewise
 #   data_homes   the values that XDG_DATA_HOME has had in this host's logins, one on each line
+#   disposable   the names of the programs and caches in a private directory
 
 main() {
   state=$HOME/$home_state
@@ -28,7 +29,7 @@ main() {
   fi
   [ -z "$prefix" ] || [ ! -e "$prefix/lib/dsh" ] || PREFIX=$prefix "$prefix/lib/dsh/packaging/install" --remove || exit 1
   rm -rf "$state"/projects/.lock-* "$state/listings"
-  rmdir "$config/clusters" "$config" "$state/programs" "$state/slurm" "$state/handovers" "$state/workspaces" \
+  rmdir "$config/clusters" "$config" "$state/programs" "$state/hosts" "$state/handovers" "$state/workspaces" \
     "$state/projects" "$state/conflicts" "$state" 2>/dev/null
   for_each_data_home remove_empty_storage
   for results in "$state/conflicts" "$state/trash"; do
@@ -64,7 +65,7 @@ remove_empty_storage() {
 # Removes a store that has no snapshot. Otherwise adds it to $keeps_jobs.
 remove_empty_snapshot_store() {
   snapshots=$1/dsh-snapshots
-  if ls "$snapshots"/jobs/*/environments >/dev/null 2>&1; then
+  if has_snapshot "$snapshots"; then
     keeps_jobs="the results in $snapshots/jobs, and ${keeps_jobs:-the job logs}"
     keeps_results=yes
   elif [ -d "$snapshots" ]; then
@@ -73,6 +74,14 @@ remove_empty_snapshot_store() {
     rmdir "$snapshots" 2>/dev/null
     had_store=yes
   fi
+}
+
+# Tests whether a store has anything but interrupted uploads (src/handover/node/store.ts).
+has_snapshot() {
+  for snapshot in "$1"/jobs/*; do
+    [ ! -e "$snapshot" ] || grep -qsF '{"format":1,"isComplete":false}' "$snapshot/record" || return 0
+  done
+  return 1
 }
 
 # Prints the PIDs of this user's dsh processes, except dshctl. Each holds its installation's digest open.
@@ -144,21 +153,22 @@ remove_private_files() {
   had_store='' keeps_results=''
   for_each_data_home remove_empty_snapshot_store
   [ -z "$had_store" ] || [ -n "$keeps_results" ] || remove "$state/next-job-id"
-  for kind in temporary persistent home; do
+  for kind in persistent home; do
     find_private_directory $kind 2>/dev/null || continue
-    for entry in "$private"/* "$private"/.[!.]*; do
-      { [ "${entry#"$private"/jobs}" != "$entry" ] && [ -n "$keeps_jobs" ]; } || remove "$entry"
-    done
+    for name in $disposable transports; do remove "$private/$name"; done
+    [ -n "$keeps_jobs" ] || remove "$private/jobs" "$private"/jobs-*
     rmdir "$private" 2>/dev/null
   done
+  # /tmp may be a link to /var/tmp.
+  # shellcheck disable=SC3013 # Every sh on Linux has -ef.
+  ! find_private_directory temporary 2>/dev/null || [ /tmp -ef /var/tmp ] || remove "$private"
   remove "${XDG_RUNTIME_DIR:-/run/user/$(id -u)}/dsh"
   # shellcheck disable=SC3067 # Every sh on Linux has -O.
   for drain in /dev/shm/dsh-drain-*; do [ ! -O "$drain" ] || remove "$drain"; done
   if [ -n "$keeps_jobs" ]; then
     summary="$summary, except $keeps_jobs"
-  else
-    remove "$state/slurm/$(uname -n)"
-    [ -n "$is_local" ] || remove "$state/hosts"
+  elif [ -z "$is_local" ]; then
+    remove "$state/hosts/"????????????????
   fi
 }
 

@@ -19,7 +19,8 @@ import { DAEMON_SOCKET_NAME } from '../core/names.ts';
 import { orUndefined } from '../core/result.ts';
 import { type Infer, unsigned } from '../core/schema.ts';
 import { findPrivateDirectory, HOME_CONFIG_DIRECTORY, privatePaths } from './private-directory.ts';
-import { listNames, readJson, readText } from '../os/read-files.ts';
+import { listNames, readCache, readText } from '../os/read-files.ts';
+import { defineRecordFormat } from './record-format.ts';
 
 /** Where one cluster keeps its files on this host. */
 export interface ClusterDirectories {
@@ -45,14 +46,22 @@ export type MembershipRecord = Infer<typeof membershipSchema>;
 /** Validates a cluster ID, which becomes part of paths and shell commands. */
 export const clusterIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{12}$/));
 
-/** Validates a membership record. */
-export const membershipSchema = v.object({
+const membershipSchema = v.object({
   clusterId: clusterIdSchema,
   hostname: v.string(),
   machineId: v.string(),
   /** The installation from which the daemon was last started. */
   prefix: v.string(),
   isInSlurmJob: v.boolean(),
+});
+
+/** The format of `CONFIG/nodes/NAME`. The scripts in packaging/host search its text. */
+export const membershipFormat = defineRecordFormat<MembershipRecord>({
+  format: 1,
+  schema: membershipSchema,
+  migrations: { 0: membershipSchema },
+  mode: 0o644,
+  advise: () => 'delete it, and run dshctl up',
 });
 
 /** The content of `RUNTIME/started.json`. */
@@ -64,7 +73,11 @@ const startSchema = v.object({
   policyModifiedMs: v.optional(v.number()),
 });
 
-/** Returns the membership of the cluster that `dsh` uses: the default, or that of DSH_SOCKET. */
+/**
+ * Returns the membership of the cluster that `dsh` uses: the default, or that of DSH_SOCKET.
+ *
+ * @throws If a record cannot be read.
+ */
 export function findMembership({ DSH_SOCKET }: NodeJS.ProcessEnv): Membership | undefined {
   return listMemberships().find(({ runtime, isDefault }) =>
     DSH_SOCKET ? DSH_SOCKET === `${runtime}/${DAEMON_SOCKET_NAME}` : isDefault,
@@ -73,7 +86,8 @@ export function findMembership({ DSH_SOCKET }: NodeJS.ProcessEnv): Membership | 
 
 /** Returns the node names in the cluster file, for use while dshd does not respond, or undefined without a cluster. */
 export function readConfiguredNodes(environment: NodeJS.ProcessEnv): string[] | undefined {
-  const { config } = findMembership(environment) ?? getClusterDirectories('system');
+  const membership = orUndefined(() => findMembership(environment));
+  const { config } = membership ?? getClusterDirectories('system');
   return readText(`${config}/cluster`)?.split('\n').map(nameInLine).filter(Boolean);
 }
 
@@ -88,12 +102,24 @@ export function listMemberships(): readonly Membership[] {
   });
 }
 
-/** Returns the memberships of all hosts that share these directories. */
+/**
+ * Returns the memberships of all hosts that share these directories. Inside a remote command, the
+ * export policy may hide the caller's, so a directory that cannot be listed has none.
+ *
+ * @throws If a record cannot be read.
+ */
 export function readMemberships(directories: ClusterDirectories): readonly Membership[] {
-  return listNames(`${directories.config}/nodes`).flatMap((name) => {
-    const record = readJson(membershipSchema, `${directories.config}/nodes/${name}`);
-    return record ? { ...directories, ...record, name } : [];
-  });
+  return listNames(`${directories.config}/nodes`)
+    .filter(isMembershipName)
+    .flatMap((name) => {
+      const record = membershipFormat.read(`${directories.config}/nodes/${name}`);
+      return record ? { ...directories, ...record, name } : [];
+    });
+}
+
+/** Returns whether a name in `CONFIG/nodes` is a record's, and not a temporary file or an editor's backup. */
+export function isMembershipName(name: string): boolean {
+  return !name.startsWith('.') && !name.endsWith('~');
 }
 
 /** Returns the trustworthy directories that may hold a cluster, in order of precedence. */
@@ -139,7 +165,7 @@ export function findClusterId({ DSH_SOCKET }: NodeJS.ProcessEnv): string | undef
 /** Reads the start record in a runtime directory. */
 export function readStartRecord(runtime: string): StartRecord | undefined {
   if (!findPrivateDirectory(runtime)) return undefined;
-  return readJson(startSchema, `${runtime}/started.json`);
+  return readCache(startSchema, `${runtime}/started.json`);
 }
 
 /**

@@ -53,6 +53,12 @@ export const privatePaths = {
 } as const;
 
 /**
+ * The entries of `privatePaths.persistent` and `privatePaths.home` that dsh can create again: its
+ * programs and caches. Only these are deleted when dsh leaves a host.
+ */
+export const DISPOSABLE_NAMES = ['bin', 'lib', 'share', 'archives', 'files', 'history', 'profiles'];
+
+/**
  * Checks that `path` is a directory rather than a symbolic link, belongs to this user and has mode
  * 0700. With `create`, a missing directory is created first.
  *

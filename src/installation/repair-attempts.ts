@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { type RepairAttempt, repairAttemptSchema } from '../core/cluster/repair-schedule.ts';
 import { orUndefined } from '../core/result.ts';
 import { findPrivateDirectory, privatePaths, verifyPrivateDirectory } from './private-directory.ts';
-import { readJson, readText } from '../os/read-files.ts';
+import { readCache, readText } from '../os/read-files.ts';
 
 /** Records a new attempt, during which the previous problem stays visible. Throws on failure. */
 export function beginAttempt(
@@ -31,7 +31,7 @@ export function clearAttempt(destination: string): void {
 export function readAttempt(destination: string): RepairAttempt | undefined {
   const path = getAttemptPath(destination);
   if (!existsSync(path) || !findPrivateDirectory(privatePaths.temporary())) return undefined;
-  return readJson(repairAttemptSchema, path);
+  return readCache(repairAttemptSchema, path);
 }
 
 /** Returns whether the process of an attempt still exists. */

@@ -2,9 +2,10 @@
 import { mkdir, rm } from 'node:fs/promises';
 import * as v from 'valibot';
 import type { Infer } from '../core/schema.ts';
-import { replaceFile } from '../os/write-files.ts';
+import { removeKnownEntries } from '../os/write-files.ts';
 import { getStateHome, HOME_STATE_DIRECTORY } from './private-directory.ts';
-import { listIfExists, readJson } from '../os/read-files.ts';
+import { listIfExists } from '../os/read-files.ts';
+import { defineRecordFormat } from './record-format.ts';
 
 /** A host, and how dsh last reached it. */
 export type UsedHost = Infer<typeof usedHostSchema>;
@@ -28,24 +29,34 @@ const usedHostSchema = v.object({
   dataHome: v.exactOptional(v.object({ path: v.string(), usedMs: v.number() })),
 });
 
+/** The format of `hosts/KEY` in the state directory. */
+export const usedHostFormat = defineRecordFormat<UsedHost>({
+  format: 1,
+  schema: usedHostSchema,
+  migrations: { 0: usedHostSchema },
+  advise: () => 'delete it, and dsh may overlook files that it has left on one host',
+});
+
+const RECORD_NAME = /^[0-9a-f]{16}$/;
+
 /** Records a host. Never rejects, because a full or read-only home must not stop a command. */
 export async function recordUsedHost(host: UsedHost): Promise<void> {
   if (host.destination.startsWith('slurm:')) return;
   const path = getRecordPath(host);
   try {
     await mkdir(getDirectory(), { recursive: true, mode: 0o700 });
-    await replaceFile(path, JSON.stringify(host));
+    await usedHostFormat.writeAsync(path, host);
   } catch {
     // The command continues without the record.
   }
 }
 
-/** Returns the recorded hosts, or throws if the records cannot be listed. */
+/** Returns the recorded hosts, or throws if a record cannot be read. */
 export function listUsedHosts(): readonly UsedHost[] {
   const directory = getDirectory();
-  return listIfExists(directory).flatMap(
-    (name) => readJson(usedHostSchema, `${directory}/${name}`) ?? [],
-  );
+  return listIfExists(directory)
+    .filter((name) => RECORD_NAME.test(name))
+    .flatMap((name) => usedHostFormat.read(`${directory}/${name}`) ?? []);
 }
 
 /** Removes one record. */
@@ -54,8 +65,8 @@ export function removeUsedHost(host: UsedHost): Promise<void> {
 }
 
 /** Removes all records. */
-export function clearUsedHosts(): Promise<void> {
-  return rm(getDirectory(), { recursive: true, force: true });
+export function clearUsedHosts(): void {
+  removeKnownEntries(getDirectory(), RECORD_NAME);
 }
 
 /**

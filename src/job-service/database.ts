@@ -48,7 +48,9 @@ export function openJobDatabase(path: string): DatabaseSync {
     PRAGMA wal_autocheckpoint = 128; PRAGMA temp_store = MEMORY; PRAGMA foreign_keys = ON;
     PRAGMA secure_delete = ON`);
   const version = readPragma(database, 'user_version');
-  if (version > migrations.length) throw new Error('a newer version of dsh has written it');
+  if (version > migrations.length) {
+    throw new Error('a newer version of dsh has written it; upgrade dsh');
+  }
   for (let next = version; next < migrations.length; next += 1) {
     transact(database, () =>
       database.exec(`${migrations[next]}; PRAGMA user_version = ${next + 1}`),

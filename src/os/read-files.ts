@@ -25,8 +25,11 @@ export function readText(path: string): string | undefined {
   return orUndefined(() => readFileSync(path, 'utf8'));
 }
 
-/** Returns the value in a JSON file, or undefined if the file is unreadable or invalid. */
-export function readJson<Schema extends v.GenericSchema>(
+/**
+ * Returns the value in a JSON file that dsh can rebuild, or undefined if the file is unreadable or
+ * invalid. User data needs `src/installation/record-format.ts` instead.
+ */
+export function readCache<Schema extends v.GenericSchema>(
   schema: Schema,
   path: string,
 ): v.InferOutput<Schema> | undefined {

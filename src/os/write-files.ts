@@ -1,10 +1,18 @@
-/** Replaces files atomically, and removes directory trees. */
-import { chmodSync, lstatSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+/** Replaces files atomically, and removes directories. */
+import {
+  chmodSync,
+  lstatSync,
+  realpathSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { chmod, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { randomName } from './random-name.ts';
-import { readText } from './read-files.ts';
+import { listIfExists, readText } from './read-files.ts';
 import { describeReason, ignoreMissing } from './system-error.ts';
 
 /**
@@ -68,6 +76,23 @@ export function replaceFileSync(path: string, text: string, options: ReplaceOpti
 /** Returns a unique path beside `path`. Its name contains the name of that file. */
 function chooseTemporaryPath(path: string): string {
   return `${dirname(path)}/.dsh-${basename(path)}-${randomName(8)}`;
+}
+
+/** Captures the file that a name of `chooseTemporaryPath` was to replace. */
+const TEMPORARY_NAME = /^\.dsh-(.*)-[0-9a-f]{16}$/;
+
+/**
+ * Removes the entries of a directory that match `known`, with what interrupted replacements of them
+ * have left, and then the directory if it is empty. Anything else may be the data of another
+ * version, or the user's.
+ */
+export function removeKnownEntries(directory: string, known: RegExp): void {
+  for (const name of listIfExists(directory)) {
+    const isKnown = known.test(TEMPORARY_NAME.exec(name)?.[1] ?? name);
+    // A process that is exiting may still create a file.
+    if (isKnown) removeTree(`${directory}/${name}`, { maxRetries: 3 });
+  }
+  orUndefined(() => rmdirSync(directory));
 }
 
 const REMOVAL_ATTEMPTS_MAX = 100;

@@ -3,6 +3,7 @@
  * It is the only state that a transfer keeps, and only `updateBase` changes it. This file touches no
  * filesystem.
  */
+import * as v from 'valibot';
 import type { Entry } from './listing.ts';
 
 /** The state of one pair of directories. Each map is keyed by a name relative to them. */
@@ -25,13 +26,13 @@ export interface Rejection {
    * The rejected version, or undefined for a removal. The rejection ends when the remote file
    * changes again.
    */
-  readonly remoteVersion: string | undefined;
+  readonly remoteVersion?: string | undefined;
   /**
    * The reason for the rejection. After a `conflict` or a refusal, `directory` has a copy. What was
    * `skipped` cannot be copied.
    */
   readonly reason: 'conflict' | 'refused' | 'skipped';
-  readonly directory?: string;
+  readonly directory?: string | undefined;
 }
 
 /** A copy that has begun. The process may be killed before or after it takes effect. */
@@ -39,7 +40,7 @@ export interface PendingCopy {
   readonly receiver: 'local' | 'remote';
   readonly digest: string;
   /** The version that is being downloaded. */
-  readonly remoteVersion?: string;
+  readonly remoteVersion?: string | undefined;
 }
 
 /** A change to what is known about one name. It supersedes a pending copy of that name. */
@@ -63,6 +64,32 @@ export interface StoredBase {
   readonly common: readonly (readonly [string, CommonState])[];
   readonly rejected: readonly (readonly [string, Rejection])[];
   readonly pending: readonly (readonly [string, PendingCopy])[];
+}
+
+const optionalText = v.optional(v.string());
+
+/** The schema of `StoredBase`. */
+export const storedBaseSchema: v.GenericSchema<unknown, StoredBase> = v.object({
+  common: listByName({
+    digest: v.string(),
+    localVersion: optionalText,
+    remoteVersion: optionalText,
+  }),
+  rejected: listByName({
+    remoteVersion: optionalText,
+    reason: v.picklist(['conflict', 'refused', 'skipped']),
+    directory: optionalText,
+  }),
+  pending: listByName({
+    receiver: v.picklist(['local', 'remote']),
+    digest: v.string(),
+    remoteVersion: optionalText,
+  }),
+});
+
+/** Returns the schema of a map from names to objects, in the form that JSON can hold. */
+export function listByName<Entries extends v.ObjectEntries>(entries: Entries) {
+  return v.array(v.tuple([v.string(), v.object(entries)]));
 }
 
 /** The differences between a remote listing and the base. */

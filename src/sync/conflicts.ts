@@ -1,21 +1,35 @@
 /** Remembers each conflict, so that the user can continue from its results with `dshctl accept`. */
+import * as v from 'valibot';
+import type { Infer } from '../core/schema.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { quoteIfNeeded } from '../core/text/shell-command.ts';
-import { readText } from '../os/read-files.ts';
-import { updateFile } from '../os/write-files.ts';
-import type { RemoteChanges, StoredBase } from '../project/base.ts';
+import { defineRecordFormat } from '../installation/record-format.ts';
+import { storedBaseSchema } from '../project/base.ts';
+import { entrySchema } from '../project/listing.ts';
 import { readProjectRecord, updateProjectRecord } from './project-record.ts';
 import type { Reporter } from './protocol.ts';
 import { locateManifest } from './state-paths.ts';
 
 /** The information needed to install the results in a conflict's directory. */
-export interface ConflictManifest extends RemoteChanges {
-  readonly root: string;
-  readonly repositories: readonly string[];
-  readonly remoteRoot: string;
-  readonly remoteNowMs: number;
-  readonly base: StoredBase;
-}
+export type ConflictManifest = Infer<typeof manifestSchema>;
+
+const manifestSchema = v.object({
+  root: v.string(),
+  repositories: v.array(v.string()),
+  remoteRoot: v.string(),
+  remoteNowMs: v.number(),
+  base: storedBaseSchema,
+  changes: v.array(entrySchema),
+  removals: v.array(v.string()),
+});
+
+/** The format of `conflicts/.NAME`. */
+export const manifestFormat = defineRecordFormat<ConflictManifest>({
+  format: 1,
+  schema: manifestSchema,
+  migrations: { 0: manifestSchema },
+  advise: () => 'copy the results into your project yourself',
+});
 
 /**
  * Stores a conflict's manifest, and lets the project's next command mention the conflict.
@@ -23,7 +37,7 @@ export interface ConflictManifest extends RemoteChanges {
  * @param names The files that both sides have changed, for that notice.
  */
 export function recordConflict(directory: string, manifest: ConflictManifest, names: string): void {
-  updateFile(locateManifest(directory), JSON.stringify(manifest), 0o600);
+  manifestFormat.write(locateManifest(directory), manifest);
   updateProjectRecord(manifest.root, ({ conflicts }) => ({
     conflicts: [...conflicts, { directory, names }],
   }));
@@ -31,8 +45,7 @@ export function recordConflict(directory: string, manifest: ConflictManifest, na
 
 /** Returns the manifest of a conflict's directory, or undefined if it has none. */
 export function readManifest(directory: string): ConflictManifest | undefined {
-  const text = readText(locateManifest(directory));
-  return text === undefined ? undefined : JSON.parse(text);
+  return manifestFormat.read(locateManifest(directory));
 }
 
 /** Records that the user has dealt with a conflict. */

@@ -9,8 +9,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import * as v from 'valibot';
 import { orUndefined } from '../core/result.ts';
 import type { Infer } from '../core/schema.ts';
-import { readJson } from '../os/read-files.ts';
-import { removeTree } from '../os/write-files.ts';
+import { readCache } from '../os/read-files.ts';
+import { removeKnownEntries } from '../os/write-files.ts';
 import { joinRecords } from '../project/git.ts';
 import { readListingLimitBytes } from '../project/size-limit.ts';
 import {
@@ -50,7 +50,7 @@ export class ListingCache {
 
   /** Returns what `saveExtent` was last given, or an empty extent. */
   readExtent(): ListingExtent {
-    return readJson(extentSchema, `${this.#directory}/extent`) ?? { tops: [], parents: [] };
+    return readCache(extentSchema, `${this.#directory}/extent`) ?? { tops: [], parents: [] };
   }
 
   /** Saves a listing's extent, as a guess for the next one. */
@@ -60,7 +60,7 @@ export class ListingCache {
 
   /** Deletes the copies, so that the next listing is a full one. */
   clear(): void {
-    orUndefined(() => removeTree(this.#directory));
+    orUndefined(() => removeListings(this.#directory));
   }
 
   async #requestChanges(
@@ -108,6 +108,11 @@ export class ListingCache {
       this.clear();
     }
   }
+}
+
+/** Deletes the directory of a `ListingCache`. */
+export function removeListings(directory: string): void {
+  removeKnownEntries(directory, /^(?:status|children|descendants|extent)$/);
 }
 
 /** The parts of a workspace's listing, each of which has a copy of its own. */

@@ -2,50 +2,65 @@
  * Stores a project's state that applies to all nodes. The record is not in the project, where a
  * node could change it.
  */
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
-import { orUndefined } from '../core/result.ts';
+import { mkdirSync, rmSync } from 'node:fs';
+import * as v from 'valibot';
+import type { Infer } from '../core/schema.ts';
+import { defineRecordFormat } from '../installation/record-format.ts';
 import { withLock } from '../os/blocking-calls.ts';
 import { listIfExists } from '../os/read-files.ts';
-import { ignoreMissing } from '../os/system-error.ts';
-import { updateFile } from '../os/write-files.ts';
 import { hashValue } from '../project/listing.ts';
 import { locateProjectRecords } from './state-paths.ts';
 
 /** The record of one project. */
-export interface ProjectRecord {
-  readonly root: string;
-  readonly includes: readonly Include[];
-  /** The paths that stopped being included when they disappeared, and are still missing. */
-  readonly droppedNames: readonly string[];
-  /** The conflicts that the user has not resolved, and that no later command has mentioned. */
-  readonly conflicts: readonly { readonly directory: string; readonly names: string }[];
-  readonly lateEdits: readonly LateEdit[];
-}
+export type ProjectRecord = Infer<typeof recordSchema>;
 
 /** A local edit that is older than results which were built without it. On a node, it must be newer. */
-export interface LateEdit {
-  readonly name: string;
-  readonly mtimeMs: number;
-  /** The local time of the newest of those results. */
-  readonly resultsMs: number;
-}
+export type LateEdit = Infer<typeof lateEditSchema>;
 
 /** A path that `--include` has added to the copied set. */
-export interface Include {
-  readonly name: string;
+export type Include = Infer<typeof includeSchema>;
+
+/** The schema of `Include`. */
+export const includeSchema = v.object({
+  name: v.string(),
   /**
    * A random ID, which tells a workspace that a path has been included again since its last
    * command.
    */
-  readonly id: string;
+  id: v.string(),
   /** The ssh destination of the command that has added it. */
-  readonly destination: string;
+  destination: v.string(),
   /**
    * The path's last known state in the project. If a `present` path is missing, the user has
    * deleted it.
    */
-  readonly state: 'expected' | 'present' | 'removed';
-}
+  state: v.picklist(['expected', 'present', 'removed']),
+});
+
+const lateEditSchema = v.object({
+  name: v.string(),
+  mtimeMs: v.number(),
+  /** The local time of the newest of those results. */
+  resultsMs: v.number(),
+});
+
+const recordSchema = v.object({
+  root: v.string(),
+  includes: v.array(includeSchema),
+  /** The paths that stopped being included when they disappeared, and are still missing. */
+  droppedNames: v.array(v.string()),
+  /** The conflicts that the user has not resolved, and that no later command has mentioned. */
+  conflicts: v.array(v.object({ directory: v.string(), names: v.string() })),
+  lateEdits: v.array(lateEditSchema),
+});
+
+/** The format of `projects/KEY`. */
+export const projectFormat = defineRecordFormat<ProjectRecord>({
+  format: 1,
+  schema: recordSchema,
+  migrations: { 0: recordSchema },
+  advise: () => "delete it, and pass that project's --include options again",
+});
 
 /** Changes some members of a project's record durably, and returns what `change` has returned. */
 export function updateProjectRecord<Change extends Partial<ProjectRecord>>(
@@ -61,7 +76,7 @@ export function updateProjectRecord<Change extends Partial<ProjectRecord>>(
     const { includes, droppedNames, conflicts, lateEdits } = { ...before, ...result };
     const lists = { includes, droppedNames, conflicts, lateEdits };
     if (Object.values(lists).every(({ length }) => length === 0)) rmSync(path, { force: true });
-    else updateFile(path, JSON.stringify({ root, ...lists }), 0o600);
+    else projectFormat.write(path, { root, ...lists });
     return result;
   });
 }
@@ -81,13 +96,10 @@ export function readProjectRecord(root: string): ProjectRecord {
 
 /** Returns the records of all projects. */
 export function listProjectRecords(): ProjectRecord[] {
-  // A file that starts with a dot is a lock, or an update in progress.
-  const keys = listIfExists(locateProjectRecords()).filter((key) => !key.startsWith('.'));
+  const keys = listIfExists(locateProjectRecords()).filter((key) => /^[0-9a-f]{12}$/.test(key));
   return keys.flatMap((key) => readRecordFile(key) ?? []);
 }
 
 function readRecordFile(key: string): ProjectRecord | undefined {
-  const path = `${locateProjectRecords()}/${key}`;
-  const text = orUndefined(() => readFileSync(path, 'utf8'), ignoreMissing);
-  return text === undefined ? undefined : JSON.parse(text);
+  return projectFormat.read(`${locateProjectRecords()}/${key}`);
 }

@@ -1,12 +1,12 @@
 /**
- * The local record of a workspace. It is kept locally, because the node is not trusted. Losing it is
- * safe: files that differ then conflict.
+ * The local record of a workspace. It is kept locally, because the node is not trusted.
+ * `record-format.ts` defines how it is stored.
  */
 import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs';
 import { lockFile } from '../os/blocking-calls.ts';
 import { randomName } from '../os/random-name.ts';
-import { listNames, readText } from '../os/read-files.ts';
-import { updateFile } from '../os/write-files.ts';
+import { listNames } from '../os/read-files.ts';
+import { removeKnownEntries } from '../os/write-files.ts';
 import {
   type Base,
   type BaseUpdate,
@@ -14,54 +14,23 @@ import {
   serializeBase,
   updateBase,
 } from '../project/base.ts';
-import type { Include } from './project-record.ts';
+import {
+  BASE_NAME,
+  baseFormat,
+  emptyState,
+  workspaceFormat,
+  type WorkspaceState,
+} from './record-format.ts';
 import { locateWorkspaceRecord } from './state-paths.ts';
 
 /** The record of one workspace. */
-export interface SyncRecord {
+export interface SyncRecord extends WorkspaceState {
   /** The local directory of the record. */
   readonly directory: string;
   base: Base;
-  /** The files that git tracks although they match an ignore rule. */
-  forcedNames: readonly string[];
-  /** The project's included paths at the last upload, and those whose size the user has been told. */
-  includes: readonly Include[];
-  announcedIncludes: readonly Include[];
-  /**
-   * All paths that have ever been included in this workspace. Their files may exist nowhere else.
-   */
-  everIncludedNames: readonly string[];
-  /** The workspace's last `openedSeconds` and `marker`. */
-  openedSeconds: number;
-  marker: string;
-  /** Whether the workspace has gone back to an earlier state, and has not been fetched since. */
-  isRestored: boolean;
-  /** The number of started commands whose results have not been fetched. */
-  pendingCommandCount: number;
-  /** Whether the last fetch has left changes on the node, because a file was being written. */
-  hasDeferredChanges: boolean;
-  /** The ignored paths on the node that the user has been told about. */
-  reportedPaths: readonly string[];
-  /** The node's time when those paths were last checked for changes. */
-  reportedSeconds: number;
-  /** The directory of the latest conflict, or an empty string. */
-  lastConflict: string;
+  /** The files that fetches have created. Present only until `migration.ts` has finished its work. */
+  resultNames?: ReadonlySet<string> | undefined;
 }
-
-const emptyRecord: Omit<SyncRecord, 'directory' | 'base'> = {
-  forcedNames: [],
-  includes: [],
-  announcedIncludes: [],
-  everIncludedNames: [],
-  openedSeconds: 0,
-  marker: '',
-  isRestored: false,
-  pendingCommandCount: 0,
-  hasDeferredChanges: false,
-  reportedPaths: [],
-  reportedSeconds: 0,
-  lastConflict: '',
-};
 
 /**
  * The base that was last read or written. It is large and often unchanged, so it has a file of its own,
@@ -71,7 +40,11 @@ let lastBase:
   | { readonly directory: string; readonly name: string; readonly base: Base }
   | undefined;
 
-/** Calls `use` with the record of the workspace that has this lock file. The record is locked meanwhile. */
+/**
+ * Calls `use` with the record of the workspace that has this lock file. The record is locked meanwhile.
+ *
+ * @throws If the record exists but cannot be read.
+ */
 export async function withSyncRecord<Value>(
   lockPath: string,
   use: (record: SyncRecord) => Promise<Value>,
@@ -82,9 +55,7 @@ export async function withSyncRecord<Value>(
   const lock = openSync(directory, 'r');
   try {
     lockFile(lock, 'exclusive', directory);
-    const { baseName, ...stored } = JSON.parse(readText(`${directory}/record`) ?? '{}');
-    const base = baseName ? loadBase(directory, baseName) : parseBase(stored.base);
-    return await use({ ...emptyRecord, ...stored, directory, base });
+    return await use(loadRecord(directory));
   } finally {
     closeSync(lock);
   }
@@ -96,17 +67,32 @@ export function applyUpdates(record: SyncRecord, updates: readonly BaseUpdate[])
 }
 
 /** Replaces the stored record durably. */
-export function saveRecord({ directory, base, ...rest }: SyncRecord): void {
+export function saveRecord({ directory, base, ...state }: SyncRecord): void {
   const baseName = saveBase(directory, base);
-  updateFile(`${directory}/record`, JSON.stringify({ ...rest, baseName }), 0o600);
+  workspaceFormat.write(`${directory}/record`, { ...state, baseName });
   for (const name of listNames(directory)) {
-    if (name.startsWith('base.') && name !== baseName) rmSync(`${directory}/${name}`);
+    if (BASE_NAME.test(name) && name !== baseName) rmSync(`${directory}/${name}`);
   }
+}
+
+/** Deletes a locked record. */
+export function removeRecord({ directory }: SyncRecord): void {
+  // A record without its base would count as damaged.
+  rmSync(`${directory}/record`, { force: true });
+  removeKnownEntries(directory, new RegExp(`^(?:record|unfetched)$|${BASE_NAME.source}`));
+}
+
+function loadRecord(directory: string): SyncRecord {
+  const stored = workspaceFormat.read(`${directory}/record`);
+  if (!stored) return { ...emptyState, directory, base: parseBase() };
+  if ('base' in stored) return { ...stored, directory };
+  const { baseName, ...state } = stored;
+  return { ...state, directory, base: loadBase(directory, baseName) };
 }
 
 function loadBase(directory: string, name: string): Base {
   if (lastBase?.directory === directory && lastBase.name === name) return lastBase.base;
-  const base = parseBase(JSON.parse(readText(`${directory}/${name}`) ?? '{}'));
+  const base = parseBase(baseFormat.readRequired(`${directory}/${name}`));
   lastBase = { directory, name, base };
   return base;
 }
@@ -115,7 +101,7 @@ function loadBase(directory: string, name: string): Base {
 function saveBase(directory: string, base: Base): string {
   if (lastBase?.directory === directory && lastBase.base === base) return lastBase.name;
   const name = `base.${randomName(8)}`;
-  updateFile(`${directory}/${name}`, JSON.stringify(serializeBase(base)), 0o600);
+  baseFormat.write(`${directory}/${name}`, serializeBase(base));
   lastBase = { directory, name, base };
   return name;
 }

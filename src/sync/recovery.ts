@@ -6,6 +6,7 @@ import { readLocalEntry, settleDownloads } from '../project/target.ts';
 import type { Comparison } from './comparison.ts';
 import { findExcluded } from './file-set.ts';
 import { isIncluded, selectRefetched } from './include-plan.ts';
+import { migrateRemovals } from './migration.ts';
 import { applyUpdates, saveRecord, type SyncRecord } from './record.ts';
 import { readRemoteDigests } from './remote-listing.ts';
 import type { Workspace } from './workspace.ts';
@@ -16,6 +17,7 @@ export function detectRestore(record: SyncRecord, workspace: Workspace): void {
   record.openedSeconds = workspace.openedSeconds;
   if (!isRestored) return;
   record.base = parseBase();
+  record.resultNames = undefined;
   record.isRestored = true;
   // Opening the workspace has erased the evidence.
   saveRecord(record);
@@ -27,6 +29,7 @@ export async function recoverRecord(comparison: Comparison): Promise<void> {
   record.base = settleDownloads(local.root, record.base);
   await settleUploads(comparison);
   expireRejections(comparison);
+  migrateRemovals(comparison);
   forgetWipedFiles(comparison);
   forgetDeletedOpenFiles(comparison);
   forgetDeletedIncludedFiles(comparison);

@@ -4,12 +4,13 @@ import { basename, dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { buildHostScript } from '../installation/installation.ts';
-import { removeTree } from '../os/write-files.ts';
 import { findRejection } from '../project/base.ts';
 import { isForbiddenName } from '../project/fetchable.ts';
 import { type Entry, isBytecode, readDigest, readReachableEntry } from '../project/listing.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
-import { type SyncRecord, withSyncRecord } from './record.ts';
+import { removeListings } from './listing-cache.ts';
+import { migrateTrash } from './migration.ts';
+import { removeRecord, type SyncRecord, withSyncRecord } from './record.ts';
 import { parseListing, readRemoteDigests } from './remote-listing.ts';
 import { type ShellSession, startShellSession } from './shell-session.ts';
 import { locateListingCache, locateTrash } from './state-paths.ts';
@@ -51,7 +52,7 @@ export async function removeWorkspace(
     const functions = buildHostScript(['workspace', 'remove-storage'], { storage });
     const [lockPath] = await shell.run(`${functions}\n${LOCK}`);
     if (project !== undefined) {
-      removeTree(locateListingCache(login.host.destination, project));
+      removeListings(locateListingCache(login.host.destination, project));
     }
     if (lockPath === undefined) {
       await shell.run('remove_storage');
@@ -62,7 +63,8 @@ export async function removeWorkspace(
     return await withSyncRecord(lockPath, async (record) => {
       if (!isForced) await checkSaved(shell, login.host.name, storage, project, record);
       await shell.run('cd /; remove_storage');
-      removeTree(record.directory);
+      if (project !== undefined) migrateTrash(record, project);
+      removeRecord(record);
       const trash = project && locateTrash(project);
       return { hasExisted: true, keptTrash: trash && existsSync(trash) ? trash : undefined };
     });

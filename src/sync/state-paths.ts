@@ -4,6 +4,7 @@
  *     workspaces/KEY/record    the record of a workspace (`record.ts`)
  *     workspaces/KEY/base.NAME the base that the record names
  *     workspaces/KEY/unfetched exists after an interrupted command (`unfetched.ts`)
+ *     workspaces/KEY/removed   an earlier place of the trash (`migration.ts`)
  *     listings/KEY/NAME        the last listing of a workspace (`listing-cache.ts`)
  *     projects/KEY             the record of a project (`project-record.ts`)
  *     projects/.lock-KEY       see `link-lock.ts`

@@ -11,6 +11,7 @@ import { reportUnresolved } from './conflicts.ts';
 import { fetchChanges } from './fetch.ts';
 import { checkProjectSize, type FileSet, type LocalFiles } from './file-set.ts';
 import { hasInclude, isIncluded } from './include-plan.ts';
+import { checkMigratable, migrateTrash } from './migration.ts';
 import type { StartState } from './protocol.ts';
 import { saveRecord, type SyncRecord, withSyncRecord } from './record.ts';
 import { detectRestore, recoverRecord } from './recovery.ts';
@@ -48,6 +49,8 @@ export function prepareWorkspace(
   project: SendableProject,
 ): Promise<StartState> {
   return withSyncRecord(workspace.lockPath, async (record) => {
+    checkMigratable(record, workspace);
+    migrateTrash(record, project.files.root);
     if (record.openedSeconds === 0) announceWorkspace(workspace, project);
     detectRestore(record, workspace);
     let { files } = project;

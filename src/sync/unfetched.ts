@@ -3,20 +3,29 @@
  * command on another node does not run without them unnoticed.
  */
 import { rmSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
 import * as v from 'valibot';
+import { orUndefined } from '../core/result.ts';
 import { quoteIfNeeded } from '../core/text/shell-command.ts';
-import { listIfExists, readJson } from '../os/read-files.ts';
+import { defineRecordFormat } from '../installation/record-format.ts';
+import { listIfExists } from '../os/read-files.ts';
 import type { PreparedWorkspace, Reporter } from './protocol.ts';
 import { locateWorkspaceRecord, locateWorkspaceRecords } from './state-paths.ts';
 
 const FILE_NAME = 'unfetched';
 const schema = v.object({ project: v.string(), node: v.string() });
 
+/** The format of `workspaces/KEY/unfetched`. */
+export const unfetchedFormat = defineRecordFormat({
+  format: 1,
+  schema,
+  migrations: { 0: schema },
+  advise: () => 'delete it; it says that an interrupted --sync command has left results on a node',
+});
+
 /** Records that a command has ended without a complete fetch. Never rejects, because its client may be gone. */
 export async function markUnfetched(prepared: PreparedWorkspace, node: string): Promise<void> {
-  const text = JSON.stringify({ project: prepared.project, node });
-  await writeFile(`${prepared.recordDirectory}/${FILE_NAME}`, text).catch(() => {});
+  const path = `${prepared.recordDirectory}/${FILE_NAME}`;
+  await unfetchedFormat.writeAsync(path, { project: prepared.project, node }).catch(() => {});
 }
 
 /** Removes the sentinel file of the workspace that has this lock file, if there is one. */
@@ -27,8 +36,13 @@ export function clearUnfetched(lockPath: string): void {
 /** Warns about a project's unfetched workspaces, only once, as a node may be gone for good. */
 export function reportUnfetched(root: string, report: Reporter): void {
   const directory = locateWorkspaceRecords();
-  for (const path of listIfExists(directory).map((key) => `${directory}/${key}/${FILE_NAME}`)) {
-    const sentinel = readJson(schema, path);
+  const keys = listIfExists(directory).filter((key) => /^[0-9a-f]{12}$/.test(key));
+  for (const path of keys.map((key) => `${directory}/${key}/${FILE_NAME}`)) {
+    // The file could at most cause a warning, so one that is unreadable does not stop the command.
+    const sentinel = orUndefined(
+      () => unfetchedFormat.read(path),
+      (error) => report('warning', (error as Error).message),
+    );
     if (sentinel?.project !== root) continue;
     const command = `dsh --sync -H ${quoteIfNeeded(sentinel.node)} true`;
     report(

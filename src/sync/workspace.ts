@@ -83,5 +83,8 @@ function parseWorkspace(node: NodeAccess, fields: readonly string[]): Workspace 
     throw new NodeError('the node reported an invalid workspace path');
   }
   const times = { openedSeconds: Number(current), previouslyOpenedSeconds: Number(previous) };
+  if (!Object.values(times).every(Number.isFinite)) {
+    throw new NodeError('the node reported an invalid time');
+  }
   return { ...node, root, lockPath, ...times, marker, isInUse: usage !== 'idle' };
 }

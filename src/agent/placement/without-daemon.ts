@@ -19,6 +19,12 @@ export function placeWithoutDaemon(
   reason: string,
 ): PlacementResult {
   if (request.only.length > 0) return placeOnNamedHost(request, excluded, [], reason);
+  let hasCluster: boolean;
+  try {
+    hasCluster = findMembership(request.environment) !== undefined;
+  } catch (error) {
+    return { kind: 'refused', reason: (error as Error).message };
+  }
   if (request.syncsProject && !needsQueue(request)) {
     return { kind: 'refused', reason: `${reason}; name a host with -H, or run dshctl up HOST...` };
   }
@@ -27,7 +33,7 @@ export function placeWithoutDaemon(
   const notice = `${reason}; running locally (run dshctl doctor to find out why)`;
   const reminder = `${reason}; running locally (create a cluster with dshctl up HOST...)`;
   // Someone who has no cluster knows that commands run locally.
-  const message = findMembership(request.environment) ? { notice } : { reminder };
+  const message = hasCluster ? { notice } : { reminder };
   return { kind: 'client', ...choose(request, hostname()), ...message };
 }
 

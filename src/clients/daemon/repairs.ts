@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import { DAEMON_SOCKET_NAME } from '../../core/names.ts';
 import { isRepairDue, type RepairAttempt } from '../../core/cluster/repair-schedule.ts';
+import { orUndefined } from '../../core/result.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
@@ -68,7 +69,8 @@ export async function connectOrStartDaemon(
 /** Returns the cluster that this process may repair. A sandbox would confine the daemon, too. */
 export function findRepairableCluster(environment: NodeJS.ProcessEnv): Membership | undefined {
   if (isInRemoteCommand()) return undefined;
-  const membership = findMembership(environment);
+  // An unreadable record is reported by the commands that cannot do without a daemon.
+  const membership = orUndefined(() => findMembership(environment));
   if (!membership?.isDefault || membership.isInSlurmJob) return undefined;
   return isWritable(membership.config) ? membership : undefined;
 }

@@ -2,9 +2,10 @@
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printLines, reportError } from '../../cli/output.ts';
 import { checkCommits } from '../../handover/caller/commits.ts';
+import type { HandoverRecord } from '../../handover/caller/record-format.ts';
 import {
   findFirstJob,
-  type HandoverRecord,
+  hasPart,
   listChain,
   listJobsWith,
   locateTrash,
@@ -44,8 +45,8 @@ export async function clean(args: readonly string[], { force = false }): Promise
 async function cleanChain(id: string, forcedIds: readonly string[]): Promise<void> {
   // This precedes the removal of the record, which also ends the chain.
   const deletesTrash = isForced(listChain(id), forcedIds);
-  const hasTrash = (): boolean => listJobsWith('removed').includes(id);
-  if (listJobsWith('record').includes(id) || !hasTrash()) {
+  const hasTrash = (): boolean => hasPart(id, 'removed');
+  if (hasPart(id, 'record') || !hasTrash()) {
     await withRecord(id, (record) => removeSnapshot(record, forcedIds));
   }
   if (!hasTrash()) return;

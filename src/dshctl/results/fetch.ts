@@ -9,9 +9,9 @@ import { isWithin } from '../../core/text/path.ts';
 import { formatCount, formatSize } from '../../core/text/quantity.ts';
 import { type AccessCheck, loadAccessCheck } from '../../export-policy/path-access.ts';
 import { checkCommits } from '../../handover/caller/commits.ts';
+import type { HandoverRecord } from '../../handover/caller/record-format.ts';
 import {
   findFirstJob,
-  type HandoverRecord,
   locateTrash,
   readRecord,
   toFileName,
@@ -29,7 +29,7 @@ import {
   keepLargerFiles,
   selectEntries,
 } from '../../project/install-plan.ts';
-import { findRealPath, readEntry, sumSizes } from '../../project/listing.ts';
+import { DIRECTORY_DIGEST, findRealPath, readEntry, sumSizes } from '../../project/listing.ts';
 import { describeDeferred, describeShrunk, receiveResults } from '../../project/receive.ts';
 import {
   createResultsDirectory,
@@ -84,7 +84,7 @@ async function fetchJob(
 ): Promise<boolean> {
   const { id, directory } = record;
   let results = await listResults(session, record);
-  prepareDirectory(record, into);
+  prepareDirectory(leaveProject(record, results), into);
   let steps = await receive(id, results);
 
   const isFinal = hasDeferred(steps) && !(await session.call('isInUse', directory));
@@ -103,6 +103,21 @@ async function fetchJob(
     ({ action, entry }) => (action === 'skip' || action === 'refuse') && entry.kind !== 'link',
   );
   return !lacksCommits && !hasSkipped && !(isFinal && hasDeferred(steps));
+}
+
+/**
+ * Returns the record without its directory, if that is the project and a fetch could change a
+ * submitted file. Only a migrated record has its results in the project.
+ */
+function leaveProject(record: HandoverRecord, { entries }: JobResults): HandoverRecord {
+  const { root, submitted, results } = record;
+  if (results?.path !== root) return record;
+  const fetchedNames = results.base?.common.map(([name]) => name) ?? [];
+  const names = new Set([...entries.map(({ name }) => name), ...fetchedNames]);
+  const isAffected = submitted.some(
+    ({ name, digest }) => digest !== DIRECTORY_DIGEST && names.has(name),
+  );
+  return isAffected ? { ...record, results: undefined } : record;
 }
 
 /** Creates and records a directory for the results, unless that of the last fetch is still to be used. */

@@ -1,5 +1,5 @@
 /** Translates the arguments of `dshctl fetch` and `dshctl clean` to the IDs of handover records. */
-import { findFirstJob, listJobsWith } from '../../handover/caller/records.ts';
+import { findFirstJob, hasPart } from '../../handover/caller/records.ts';
 import { formatJobId } from '../jobs/job-id.ts';
 import { selectOwnJobs } from '../jobs/job-selection.ts';
 import { queryLocalNodeName } from '../jobs/submitting-node.ts';
@@ -17,6 +17,6 @@ export async function selectRecordIds(words: readonly string[]): Promise<string[
   const localNode = await queryLocalNodeName();
   return ids.map((id) => {
     const qualified = formatJobId({ ...id, node: id.node ?? localNode });
-    return listJobsWith('record').includes(findFirstJob(qualified)) ? qualified : formatJobId(id);
+    return hasPart(findFirstJob(qualified), 'record') ? qualified : formatJobId(id);
   });
 }

@@ -9,7 +9,8 @@ import {
   listClusterDirectories,
 } from '../../installation/membership.ts';
 import { verifyPrivateDirectory, privatePaths } from '../../installation/private-directory.ts';
-import { readJson, readText } from '../../os/read-files.ts';
+import { defineRecordFormat } from '../../installation/record-format.ts';
+import { readText } from '../../os/read-files.ts';
 
 /** What all nodes of a cluster have in common. */
 export interface ClusterConfig {
@@ -35,6 +36,15 @@ const stateSchema = v.object({
   port: unsigned,
   /** The lines that dshctl has put into the cluster file. All others are hand-written. */
   generatedLines: v.array(v.string()),
+});
+
+/** The format of `up.json`. */
+export const clusterStateFormat = defineRecordFormat<ClusterState>({
+  format: 1,
+  schema: stateSchema,
+  migrations: { 0: stateSchema },
+  mode: 0o644,
+  advise: () => 'delete it, and run dshctl up, on another node if there is one',
 });
 
 /**
@@ -88,9 +98,13 @@ function generateKey(): string {
   return `${randomInt(1, 256)} ${randomBytes(32).toString('hex')}\n`;
 }
 
-/** Returns the state of the cluster in a directory, or undefined if there is not even a key. */
+/**
+ * Returns the state of the cluster in a directory, or undefined if there is not even a key.
+ *
+ * @throws If `up.json` exists but cannot be read.
+ */
 export function readClusterState(config: string): ClusterState | undefined {
-  const state = readJson(stateSchema, `${config}/up.json`);
+  const state = clusterStateFormat.read(`${config}/up.json`);
   if (state) return state;
   const key = readText(`${config}/key`);
   if (!key) return undefined;

@@ -6,14 +6,15 @@ import { listLinesExcept, mergeClusterFile, nameInLine } from '../../core/cluste
 import { orUndefined } from '../../core/result.ts';
 import {
   type ClusterDirectories,
+  isMembershipName,
   type Membership,
-  type MembershipRecord,
+  membershipFormat,
   readMachineId,
 } from '../../installation/membership.ts';
 import { listIfExists } from '../../os/read-files.ts';
-import { type ClusterState, readClusterState, readIfExists } from './cluster-config.ts';
+import { clusterStateFormat, readClusterState, readIfExists } from './cluster-config.ts';
 import type { StartRequest } from './protocol.ts';
-import { removeTree, updateFile } from '../../os/write-files.ts';
+import { removeKnownEntries, updateFile } from '../../os/write-files.ts';
 
 /**
  * Writes the cluster file, the key and the membership record. Returns the beginning of the summary
@@ -34,8 +35,11 @@ export function writeClusterFiles(directories: ClusterDirectories, request: Star
 
   const isKeyChanged = updateFile(`${config}/key`, cluster.key, 0o600);
   const isTextChanged = updateFile(`${config}/cluster`, text, 0o644);
-  const state: ClusterState = { id: cluster.id, port: cluster.port, generatedLines };
-  updateFile(`${config}/up.json`, JSON.stringify(state), 0o644);
+  clusterStateFormat.write(`${config}/up.json`, {
+    id: cluster.id,
+    port: cluster.port,
+    generatedLines,
+  });
   writeMembership({ ...request, config, clusterId: cluster.id });
 
   const written: string[] = [];
@@ -63,14 +67,13 @@ export function writeMembership({
   prefix,
   isInSlurmJob,
 }: Pick<Membership, 'config' | 'name' | 'clusterId' | 'prefix' | 'isInSlurmJob'>): void {
-  const record: MembershipRecord = {
+  membershipFormat.write(`${config}/nodes/${name}`, {
     clusterId,
     hostname: hostname(),
     machineId: readMachineId(),
     prefix,
     isInSlurmJob,
-  };
-  updateFile(`${config}/nodes/${name}`, JSON.stringify(record), 0o644);
+  });
 }
 
 /**
@@ -79,21 +82,14 @@ export function writeMembership({
  */
 export function removeClusterFiles(directories: ClusterDirectories): string | undefined {
   const { config, scope, isDefault } = directories;
-  // A record that cannot be read still stands for a member. Dot-names are temporary files.
-  if (listIfExists(`${config}/nodes`).some((name) => !name.startsWith('.'))) return undefined;
+  // A record that cannot be read still stands for a member.
+  if (listIfExists(`${config}/nodes`).some(isMembershipName)) return undefined;
   if (scope === 'home' && listHandWrittenLines(config).length > 0) return `${config}/cluster`;
-  removeEntries(config, ['nodes', 'cluster', 'key', 'up.json']);
+  removeKnownEntries(config, /^(?:nodes|cluster|key|up\.json)$/);
   if (!isDefault) {
-    for (const parent of [dirname(config), dirname(dirname(config))]) removeEntries(parent, []);
+    for (const parent of [dirname(config), dirname(dirname(config))]) {
+      orUndefined(() => rmdirSync(parent));
+    }
   }
   return undefined;
-}
-
-/** Removes the named entries of a directory, and then the directory if it is empty. */
-export function removeEntries(directory: string, names: readonly string[]): void {
-  // A process that is exiting may still create a file.
-  for (const name of names) {
-    removeTree(`${directory}/${name}`, { maxRetries: 3 });
-  }
-  orUndefined(() => rmdirSync(directory));
 }

@@ -6,6 +6,7 @@ import { realpathSync, rmSync } from 'node:fs';
 import { DAEMON_SOCKET_NAME, JOB_SUPERVISOR_NAME } from '../../core/names.ts';
 import { getClusterDirectories, listMemberships } from '../../installation/membership.ts';
 import {
+  DISPOSABLE_NAMES,
   findPrivateDirectory,
   privatePaths,
   verifyPrivateDirectory,
@@ -16,9 +17,10 @@ import {
   readProcessFile,
   signalProcess,
 } from '../../os/processes/process-tree.ts';
-import { listNames, readLink, readText } from '../../os/read-files.ts';
+import { readLink, readText } from '../../os/read-files.ts';
+import { removeKnownEntries } from '../../os/write-files.ts';
 import { findConfigs, findRuntimeOwner } from './directories.ts';
-import { removeClusterFiles, removeEntries } from './files.ts';
+import { removeClusterFiles } from './files.ts';
 import { cancelJobs } from './jobs.ts';
 import {
   findInstallationRoot,
@@ -50,10 +52,9 @@ export async function stopUserCluster(request: Omit<StopRequest, 'op'>): Promise
 
   let keptFile: string | undefined;
   if (!keepsConfig) keptFile = configs.map(removeClusterFiles).find(Boolean);
-  const runtimeFiles = listNames(runtime).filter((each) => RUNTIME_FILE_PATTERN.test(each));
-  removeEntries(runtime, runtimeFiles);
+  removeKnownEntries(runtime, RUNTIME_FILE_PATTERN);
   // A repeated `down` needs the transport records to stop the commands on the nodes that failed.
-  if (!isStillInUse()) await removeSharedFiles(keepsConfig ? /^(?:jobs|transports)/ : /^jobs/);
+  if (!isStillInUse()) await removeSharedFiles(keepsConfig ? [] : ['transports']);
   return keptFile === undefined ? {} : { keptFile };
 }
 
@@ -120,17 +121,21 @@ export function isStillInUse(): boolean {
   );
 }
 
-/** Removes the programs and caches, except for the entries whose names match `retained`. */
-async function removeSharedFiles(retained: RegExp): Promise<void> {
-  const prefixes = [privatePaths.temporary(), privatePaths.persistent(), privatePaths.home()]
-    .map(findPrivateDirectory)
-    .flatMap((each) => (each ? realpathSync(each) : []));
+/** Removes the runtime files, the programs and caches, and the entries called `otherNames`. */
+async function removeSharedFiles(otherNames: readonly string[]): Promise<void> {
+  const [runtime, ...lasting] = [
+    privatePaths.temporary(),
+    privatePaths.persistent(),
+    privatePaths.home(),
+  ].map((path) => findPrivateDirectory(path) && realpathSync(path));
+  const prefixes = [runtime, ...lasting].filter((each) => each !== undefined);
   await stopHostProcesses(findProcesses((each) => runsFrom(prefixes, each)));
+
+  const disposable = new RegExp(`^(?:${[...DISPOSABLE_NAMES, ...otherNames].join('|')})$`);
   for (const prefix of prefixes) {
-    removeEntries(
-      prefix,
-      listNames(prefix).filter((name) => !retained.test(name)),
-    );
+    // /tmp may be a link to /var/tmp.
+    const isOnlyRuntime = !lasting.includes(prefix);
+    removeKnownEntries(prefix, isOnlyRuntime ? /^/ : disposable);
   }
 }
 

@@ -102,9 +102,9 @@ async function stopAll(
   const inspected = all.filter(({ member }) => leaving.includes(member));
   if (!isForced) refuseToKillJobs(await listAffectedJobs(inspected, localNode));
 
-  // A poll would install dsh again. A service of an older version rejects this, but never polls.
+  // A poll would install dsh again.
   const nodes = leaving.map(({ name }) => name);
-  if (hasJobFile('socket')) await callJobService({ op: 'unfollow', nodes }).catch(() => {});
+  if (hasJobFile('socket')) await callJobService({ op: 'unfollow', nodes });
   const unreachable = inspected.filter(hasFailed);
   await recordForUninstall(unreachable, clusterId, shell);
   await cancelLocalJobsOn(unreachable);

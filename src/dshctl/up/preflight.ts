@@ -1,7 +1,6 @@
 /** Inspects a host before anything on it is changed, and decides how to install dsh. */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { parseJson, validate } from '../../core/schema.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
 import {
   buildHostScript,
@@ -10,7 +9,7 @@ import {
   installationPrefix,
   installationRoot,
 } from '../../installation/installation.ts';
-import { type MembershipRecord, membershipSchema } from '../../installation/membership.ts';
+import { type MembershipRecord, membershipFormat } from '../../installation/membership.ts';
 import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
 import { type Host, runOnHost } from '../../ssh/remote-command.ts';
 import type { RemoteShell } from '../../ssh/shell-options.ts';
@@ -82,7 +81,8 @@ export async function probeHost(
     throw new Error(`${problem}; ${fix}`, { cause: result.stderr });
   }
   if (isSystem && facts('uid')[0] !== '0') throw new Error(explainUnprivilegedLogin(host));
-  const record = validate(membershipSchema, parseJson(facts('membership')[0] ?? ''));
+  // The setup program reports a record that cannot be read, before it changes anything.
+  const record = membershipFormat.parse(facts('membership')[0] ?? '');
   const membership = record.ok ? record.value : undefined;
   return { host, sshConnection: facts('connection')[0] ?? '', identity, membership, facts };
 }
@@ -137,7 +137,15 @@ export function planInstall(
   if (same) return same;
 
   const plan = planNewInstall(facts);
-  return installations.find(({ prefix, lead }) => prefix === plan.prefix && lead > 0) ?? plan;
+  // The account's installations share its stores, which an older version may be unable to open.
+  const isSuperseding = ({ prefix, lead }: (typeof installations)[number]): boolean =>
+    lead > 0 &&
+    (prefix === plan.prefix || !(isSystemPrefix(prefix) || isSystemPrefix(plan.prefix)));
+  return installations.find(isSuperseding) ?? plan;
+}
+
+function isSystemPrefix(prefix: string): boolean {
+  return prefix === '/usr' || prefix === '/usr/local';
 }
 
 /** Parses `VERSION DIGEST PREFIX`. `lead` is positive if that version is newer than the local one. */
@@ -156,7 +164,6 @@ function planNewInstall(facts: ProbedHost['facts']): InstallPlan {
       .map(splitFirstWord)
       .map(([version, path]) => ({ version, path })),
     libc: first('libc'),
-    hasLibatomic: !facts('missing').includes('libatomic'),
     canSend: canSendNodejs(architecture) && !process.env['DSH_NODEJS'],
     localVersion: process.version,
   });

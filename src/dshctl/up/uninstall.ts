@@ -8,6 +8,7 @@ import {
   installationRoot,
 } from '../../installation/installation.ts';
 import {
+  DISPOSABLE_NAMES,
   HOME_CONFIG_DIRECTORY,
   HOME_STATE_DIRECTORY,
 } from '../../installation/private-directory.ts';
@@ -181,7 +182,7 @@ async function clearUsedHostsExcept(targets: readonly Target[]): Promise<void> {
     ({ destination, dataHome }) =>
       dataHome && targets.some(({ host }) => host.destination === destination),
   );
-  await clearUsedHosts();
+  clearUsedHosts();
   for (const host of [...targets.map(toUsedHost), ...dataHomes]) await recordUsedHost(host);
 }
 
@@ -222,6 +223,7 @@ function buildScript(
     home_state: HOME_STATE_DIRECTORY,
     data_homes: dataHomes.join('\n'),
     home_config: HOME_CONFIG_DIRECTORY,
+    disposable: DISPOSABLE_NAMES.join(' '),
   });
 }
 

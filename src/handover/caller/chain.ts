@@ -13,7 +13,8 @@ import { DIRECTORY_DIGEST, isBytecode, readDigest } from '../../project/listing.
 import { findProjectRoot } from '../../project/selection.ts';
 import { selectSendable } from '../../project/tree.ts';
 import type { Snapshot } from '../snapshot.ts';
-import { findFirstJob, type HandoverRecord, listJobsWith, readRecord } from './records.ts';
+import type { HandoverRecord } from './record-format.ts';
+import { findFirstJob, hasPart, readRecord } from './records.ts';
 import type { HandoverSession } from './session.ts';
 
 /** The digest of each file, or the target of each link that depends on its location, by name. */
@@ -36,11 +37,10 @@ export async function findChain(
   if (dependency === '') return undefined;
   const { node, notify } = session;
   const response = await session.call('listPrerequisites', dependency, name ?? null);
-  const recorded = listJobsWith('record');
   const chains = new Set<string>();
   for (const job of v.parse(prerequisitesSchema, response)) {
     const id = `${node}:${job.id}`;
-    if (recorded.includes(id) && isWithin(job.directory, readRecord(id).directory)) {
+    if (hasPart(id, 'record') && isWithin(job.directory, readRecord(id).directory)) {
       chains.add(findFirstJob(id));
     } else if (job.hasDirectory) {
       throw new Error(

@@ -3,7 +3,8 @@ import * as v from 'valibot';
 import { orUndefined } from '../../core/result.ts';
 import { quoteIfNeeded } from '../../core/text/shell-command.ts';
 import { runGit } from '../../project/git.ts';
-import { toFileName, type HandoverRecord } from './records.ts';
+import type { HandoverRecord } from './record-format.ts';
+import { toFileName } from './records.ts';
 import type { HandoverSession } from './session.ts';
 
 const responseSchema = v.union([

@@ -11,7 +11,7 @@ import { identify } from '../paths.ts';
 import { nameEnvironments, type Snapshot } from '../snapshot.ts';
 import { checkUnchanged } from './chain.ts';
 import { isBelow, listNodeDirectories } from './locations.ts';
-import type { HandoverRecord, SnapshotManifest } from './records.ts';
+import type { HandoverRecord, SnapshotManifest } from './record-format.ts';
 import { checkImports, checkReferences } from './references.ts';
 import type { HandoverSession } from './session.ts';
 import { describeUnsharedPaths } from './unshared-paths.ts';

@@ -2,63 +2,31 @@
  * The local record of each snapshot. A fetch takes its target and the expected contents from here,
  * because it must not trust the node. The job store would not do, because it expires.
  *
- *     handovers/ID/record     a `HandoverRecord`
+ *     handovers/ID/record     a `HandoverRecord` (`record-format.ts`)
  *     handovers/ID/removed    the fetched files that the job has removed or shrunk; outlives the record
  *     handovers/LATER_ID      a symbolic link to ID, for a later job of the same chain (`chain.ts`)
  */
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, rmSync, symlinkSync } from 'node:fs';
+import { reportError } from '../../cli/output.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
+import { orUndefined } from '../../core/result.ts';
 import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
 import { lockFile } from '../../os/blocking-calls.ts';
 import { listIfExists, readLink } from '../../os/read-files.ts';
-import { removeTree, updateFile } from '../../os/write-files.ts';
-import type { StoredBase } from '../../project/base.ts';
-import type { Tree } from '../../project/tree.ts';
-import type { SessionTarget } from './session.ts';
-
-/** The description of what has been sent to the node for a snapshot. */
-export interface SnapshotManifest {
-  /** The local project. */
-  readonly root: string;
-  /** The project's copy on the node. */
-  readonly directory: string;
-  /** The entries of that copy. The digest is empty for those that the node has created. */
-  readonly submitted: readonly SubmittedFile[];
-  readonly links: Tree['links'];
-  /** The commit in the copy's repository, which is empty if it has none. Absent without a repository. */
-  readonly commit: string | undefined;
-  /** The copies of the environments on the node. */
-  readonly environments: readonly string[];
-  /** The absolute paths of `--include` and `--allow`. */
-  readonly includedPaths: readonly string[];
-  readonly allowedPaths: readonly string[];
-}
-
-/** A file of a snapshot, with its version on the node and its digest when the job was submitted. */
-export interface SubmittedFile {
-  readonly name: string;
-  readonly version: string;
-  readonly digest: string;
-}
-
-/** The record of what has been transferred for a snapshot, in both directions. */
-export interface HandoverRecord extends SessionTarget, SnapshotManifest {
-  /** The first job that has used the snapshot. */
-  readonly id: string;
-  /** The local directory of the results, and what it has received. Absent before the first fetch. */
-  readonly results?: {
-    readonly path: string;
-    readonly inode: number;
-    readonly base?: StoredBase;
-  };
-}
+import { removeKnownEntries } from '../../os/write-files.ts';
+import { handoverFormat, type HandoverRecord } from './record-format.ts';
 
 const records = `${getStateHome()}/${HOME_STATE_DIRECTORY}/handovers`;
 
 /** Returns the IDs of all jobs that have a record, or that have removed files. */
 export function listJobsWith(part: 'record' | 'removed'): string[] {
-  return listIfExists(records).filter((id) => listIfExists(`${records}/${id}`).includes(part));
+  return listIfExists(records).filter((id) => hasPart(id, part));
+}
+
+/** Returns whether a job has a record, or has removed files. Throws if that cannot be told. */
+export function hasPart(id: string, part: 'record' | 'removed'): boolean {
+  return !id.includes('/') && listIfExists(`${records}/${id}`).includes(part);
 }
 
 /** Returns the first job of a job's chain, which may be that job itself. */
@@ -110,33 +78,36 @@ export async function withRecord<Value>(
 }
 
 function checkRecordExists(id: string): void {
-  if (listJobsWith('record').includes(id)) return;
+  if (hasPart(id, 'record')) return;
   throw new Error(
     `job ${id} has no snapshot; expected an ID that dsh --detach=NODE has printed on this machine, and that was not cleaned`,
   );
 }
 
-/** Reads a job's record without locking it. Throws if there is none. */
+/** Reads a job's record without locking it. Throws if it is missing or unreadable. */
 export function readRecord(id: string): HandoverRecord {
-  return JSON.parse(readFileSync(`${records}/${id}/record`, 'utf8'));
+  return handoverFormat.readRequired(`${records}/${id}/record`);
 }
 
-/** Puts the recorded jobs back into the job list, after a tmp cleaner has removed the job store. */
+/**
+ * Puts the recorded jobs back into the job list, after a tmp cleaner has removed the job store. A
+ * record that cannot be read is reported, and does not keep the other jobs from the list.
+ */
 export async function followRecordedJobs(): Promise<void> {
   if (hasJobFile('database')) return;
   for (const name of listJobsWith('record')) {
-    const { host, root: directory, remoteShell } = readRecord(name);
+    const record = orUndefined(() => readRecord(name), reportError);
+    if (!record || record.host.isLocal) continue;
+    const { host, root: directory, remoteShell } = record;
     const id = parseJobNumber(name);
-    if (!host.isLocal) {
-      await callJobService({ op: 'follow', node: host.name, id, directory, remoteShell });
-    }
+    await callJobService({ op: 'follow', node: host.name, id, directory, remoteShell });
   }
 }
 
 /** Creates or replaces a record atomically. */
 export function writeRecord(record: HandoverRecord): void {
   mkdirSync(`${records}/${record.id}`, { recursive: true, mode: 0o700 });
-  updateFile(`${records}/${record.id}/record`, JSON.stringify(record), 0o600);
+  handoverFormat.write(`${records}/${record.id}/record`, record);
 }
 
 /** Adds a job to the chain of `firstId`, whose record must be locked. */
@@ -144,13 +115,9 @@ export function addToChain(firstId: string, id: string): void {
   symlinkSync(firstId, `${records}/${id}`);
 }
 
-/** Deletes a chain's record or its removed files, and its directory once it has neither. */
+/** Deletes a chain's record or its removed files, and its directory once that is empty. */
 export function removePart(firstId: string, part: 'record' | 'removed'): void {
   const laterIds = part === 'record' ? listChain(firstId).filter((id) => id !== firstId) : [];
   for (const id of laterIds) rmSync(`${records}/${id}`);
-
-  const path = `${records}/${firstId}`;
-  removeTree(`${path}/${part}`);
-  const isUsed = listIfExists(path).some((name) => name === 'record' || name === 'removed');
-  if (!isUsed) removeTree(path);
+  removeKnownEntries(`${records}/${firstId}`, new RegExp(`^${part}$`));
 }

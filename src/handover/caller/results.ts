@@ -19,7 +19,7 @@ import {
 import type { Source } from '../../project/receive.ts';
 import { receiveFiles } from '../../project/rsync.ts';
 import { readLocalDigest, readLocalEntry, settleDownloads } from '../../project/target.ts';
-import type { HandoverRecord, SubmittedFile } from './records.ts';
+import type { HandoverRecord, SubmittedFile } from './record-format.ts';
 import type { HandoverSession } from './session.ts';
 
 /** A job's results, and the way to fetch them. */

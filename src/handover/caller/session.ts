@@ -5,8 +5,7 @@
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { isatty } from 'node:tty';
-import { dshctlStatuses } from '../../cli/exit-status.ts';
-import { quoteForShell } from '../../core/text/shell-command.ts';
+import { quoteForShell, quoteIfNeeded } from '../../core/text/shell-command.ts';
 import { installationRoot } from '../../installation/installation.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import { createLineSplitter } from '../../os/streams/line-splitter.ts';
@@ -19,6 +18,7 @@ import { dshctlCommand } from '../../ssh/remote-dshctl.ts';
 import { withSharedConnections } from '../../ssh/shared-connections.ts';
 import { splitRemoteShellCommand } from '../../ssh/shell-options.ts';
 import type { Handlers } from '../node/serve.ts';
+import { greeting, HANDOVER_VERSION, parseGreeting } from '../protocol.ts';
 
 /** An open session. */
 export interface HandoverSession {
@@ -71,14 +71,30 @@ async function startServer({ host, env }: FilteredLogin): Promise<Server> {
   const exited = once(server, 'exit');
   const stderr = readTail(server.stderr!);
   const responses = splitLines(server.stdout!, host, limitBytes);
+  const send = (value: unknown): void => void server.stdin!.write(`${JSON.stringify(value)}\n`);
 
+  async function explainExit(): Promise<string> {
+    return failureReason({ stdout: '', stderr: (await stderr) || 'connection lost', status: 1 });
+  }
+
+  async function receiveGreeting(): Promise<void> {
+    const { value: line } = await responses.next();
+    // A session that ends successfully, but without a greeting, has not understood this one.
+    const hasFailed = !line && (await exited)[0] !== 0;
+    const problem = hasFailed ? await explainExit() : explainMismatch(host, line ?? '');
+    if (problem) throw new Error(`${host.name}: ${problem}`);
+  }
+
+  let greeted: Promise<void> | undefined;
+  send(greeting);
   return {
     async call(op, ...args) {
-      server.stdin!.write(`${JSON.stringify({ op, args })}\n`);
+      send({ op, args });
+      greeted ??= receiveGreeting();
+      await greeted;
       const { value: line } = await responses.next();
       if (line) return JSON.parse(line).value;
-      const [status] = await exited;
-      throw new Error(`${host.name}: ${explainExit(status, await stderr)}`);
+      throw new Error(`${host.name}: ${await explainExit()}`);
     },
     async close() {
       server.stdin!.end();
@@ -104,9 +120,11 @@ async function* splitLines(
   }
 }
 
-function explainExit(status: number | null, stderr: string): string {
-  const reason = failureReason({ stdout: '', stderr: stderr || 'connection lost', status: 1 });
-  // An old dshctl lacks the subcommand. But shells use this status too, so the reason is kept.
-  const mayBeOutdated = status === dshctlStatuses.usage;
-  return mayBeOutdated ? `${reason}; if its dsh is outdated, run dshctl up` : reason;
+/** Returns what to do about a node whose first line is not this version's greeting. */
+function explainMismatch({ name }: Host, line: string): string | undefined {
+  const node = parseGreeting(line);
+  if (node?.protocol === HANDOVER_VERSION) return undefined;
+  return node && node.protocol > HANDOVER_VERSION
+    ? `its dsh, ${node.dsh}, is newer than this one, ${DSH_VERSION}; install that version on this machine`
+    : `its dsh is older than this one, ${DSH_VERSION}; run dshctl up ${quoteIfNeeded(name)}`;
 }

@@ -15,7 +15,7 @@ import type { Moves } from '../node/relocation.ts';
 import type { Copy } from '../node/store.ts';
 import { buildRepository } from '../repository.ts';
 import { listEnvironment, NOT_IN_ENVIRONMENT, type Snapshot } from '../snapshot.ts';
-import type { SnapshotManifest } from './records.ts';
+import type { SnapshotManifest } from './record-format.ts';
 import type { HandoverSession } from './session.ts';
 
 /** A local tree, and its destination on the node. */

@@ -1,6 +1,7 @@
 /**
- * The node's end of a session (`../caller/session.ts`). Each request is a line of JSON that names a handler,
- * and gets one line in response. A failed request ends the session, with its message on stderr.
+ * The node's end of a session (`../caller/session.ts`). After the greetings (`../protocol.ts`), each
+ * request is a line of JSON that names a handler, and gets one line in response. A failed request
+ * ends the session, with its message on stderr.
  */
 import { existsSync } from 'node:fs';
 import { machine } from 'node:os';
@@ -14,6 +15,7 @@ import { printJson } from '../../cli/output.ts';
 import { listTree, readDigest, readDigests } from '../../project/listing.ts';
 import { logHandoverError, logIfHandoverBug } from '../error-log.ts';
 import { identify } from '../paths.ts';
+import { greeting, HANDOVER_VERSION, parseGreeting } from '../protocol.ts';
 import { listChanging, markOpenFiles } from './changing-files.ts';
 import { findCommits } from './commits.ts';
 import { type Handover, submitSnapshot } from './job.ts';
@@ -103,10 +105,7 @@ export async function serve(): Promise<void> {
   // The caller shows only the last line of stderr.
   process.on('uncaughtExceptionMonitor', logHandoverError);
   try {
-    for await (const line of readLines(process.stdin)) {
-      const { op, args } = JSON.parse(line) as { op: keyof Handlers; args: unknown[] };
-      printJson({ value: await Reflect.apply(handlers[op], undefined, args) });
-    }
+    await handleRequests(readLines(process.stdin)[Symbol.asyncIterator]());
   } catch (error) {
     logIfHandoverBug(error);
     printLine(2, (error as Error).message);
@@ -118,6 +117,19 @@ export async function serve(): Promise<void> {
     });
   }
   process.exit();
+}
+
+async function handleRequests(lines: NodeJS.AsyncIterator<string>): Promise<void> {
+  const { value: first = '' } = await lines.next();
+  const caller = parseGreeting(first);
+  if (caller) printJson(greeting);
+  if (caller?.protocol !== HANDOVER_VERSION) {
+    throw new Error(`this node has dsh ${DSH_VERSION}; install that version on your own machine`);
+  }
+  for await (const line of lines) {
+    const { op, args } = JSON.parse(line) as { op: keyof Handlers; args: unknown[] };
+    printJson({ value: await Reflect.apply(handlers[op], undefined, args) });
+  }
 }
 
 async function rollBack({ id, directory, environments }: PendingSubmission): Promise<void> {

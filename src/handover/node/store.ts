@@ -2,7 +2,8 @@
  * The snapshots on a node, in `$XDG_DATA_HOME/dsh-snapshots`:
  *
  *     jobs/SOURCE-RANDOM/project/NAME    the project and the results
- *     jobs/SOURCE-RANDOM/environments    the names of its environments; marks a complete snapshot
+ *     jobs/SOURCE-RANDOM/record          its format, and whether its upload has finished
+ *     jobs/SOURCE-RANDOM/environments    the names of its environments, one on each line
  *     jobs/SOURCE-RANDOM/placeholders    see `job-environment.ts`
  *     jobs/SOURCE-RANDOM/.git            hides a repository above the store, if there is one
  *     environments/SOURCE-VERSION        a read-only environment
@@ -24,13 +25,15 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join, relative } from 'node:path';
+import * as v from 'valibot';
 import { orUndefined } from '../../core/result.ts';
 import { findSnapshotStore } from '../../core/text/snapshot-path.ts';
 import { runProcessSync, runProgram } from '../../os/processes/child-process.ts';
 import { DEFAULT_DATA_HOME } from '../../installation/data-home.ts';
 import { demoDirectory, getStateHome } from '../../installation/private-directory.ts';
+import { defineRecordFormat } from '../../installation/record-format.ts';
 import { hasAccess, isWritable, listIfExists } from '../../os/read-files.ts';
-import { describeReason } from '../../os/system-error.ts';
+import { describeReason, ignoreMissing } from '../../os/system-error.ts';
 import { removeTree } from '../../os/write-files.ts';
 import { isInRepository } from '../../project/git.ts';
 import { type Entry, hashValue, listTree } from '../../project/listing.ts';
@@ -53,7 +56,18 @@ export interface Copy {
  * The pattern of the names that are not results: dsh's own files, and Python's bytecode, which is
  * of no use without its sources.
  */
-const NOT_RESULTS = /^(?:environments|placeholders|\.git)$|__pycache__\/[^/]+\.pyc$/;
+const NOT_RESULTS = /^(?:record|environments|placeholders|\.git)$|__pycache__\/[^/]+\.pyc$/;
+
+/**
+ * The format of a snapshot's `record`, which stands for the layout of its directory. A snapshot of
+ * dsh 0.2.0 has none. packaging/host/uninstall.sh searches its text.
+ */
+export const snapshotFormat = defineRecordFormat({
+  format: 1,
+  schema: v.object({ isComplete: v.boolean() }),
+  migrations: {},
+  advise: () => 'delete it, which keeps the results',
+});
 
 interface Store {
   /** The store's directory, free of symbolic links. */
@@ -102,6 +116,7 @@ export function createSnapshot(
   const basis = findLatest(store, 'jobs', hashValue(root));
   const job = mkdtempSync(`${store.path}/jobs/${hashValue(root)}-`);
   const copy = `${job}/${project}`;
+  snapshotFormat.write(`${job}/record`, { isComplete: false });
   mkdirSync(copy, { recursive: true });
   hideEnclosingRepository(job);
   const copies = environments.map((name) => {
@@ -141,12 +156,13 @@ export function installEnvironment({ path, staging }: Copy, relocation: Relocati
 /** Makes the snapshot of a project durable, and exempts it from garbage collection. */
 export function commitSnapshot(directory: string, environments: readonly string[]): void {
   writeFileSync(join(directory, '../../environments'), environments.join('\n'));
+  snapshotFormat.write(join(directory, '../../record'), { isComplete: true });
   syncFilesystem(directory);
 }
 
 /** Lists a snapshot. That includes what the job has written to `..`, which would be deleted with it. */
 export function listSnapshot(directory: string): Entry[] {
-  const job = join(directory, '../..');
+  const job = locateSnapshot(directory);
   const isUnreadable = ({ name, kind }: Entry): boolean =>
     kind === 'file' && !hasAccess(`${job}/${name}`, constants.R_OK) && existsSync(`${job}/${name}`);
   return listTree(job, '.', NOT_RESULTS)
@@ -157,10 +173,17 @@ export function listSnapshot(directory: string): Entry[] {
 
 /** Deletes a snapshot, and the environments that no other one uses. */
 export function removeSnapshot(directory: string): void {
-  removeReadOnlyTree(join(directory, '../..'));
+  removeReadOnlyTree(locateSnapshot(directory));
   // The store may have been erased, or be on a volume that is not mounted.
   const store = findSnapshotStore(directory);
   if (store && existsSync(store)) collectGarbage(openStore(store));
+}
+
+/** Returns the directory of the snapshot that has a project's copy. Throws if its layout is unknown. */
+function locateSnapshot(directory: string): string {
+  const job = join(directory, '../..');
+  snapshotFormat.read(`${job}/record`);
+  return job;
 }
 
 /** Opens a store, and creates it if necessary. A session uses only one. */
@@ -182,20 +205,26 @@ function collectGarbage(store: Store): void {
   const isExclusive = tryLockFile(store.lock);
   if (!isExclusive) return;
 
-  const used: string[] = [];
-  for (const job of listPaths(store, 'jobs')) {
-    // Unlike existsSync, this does not mistake an I/O error for a missing file.
-    const isComplete = statSync(`${job}/environments`, { throwIfNoEntry: false }) !== undefined;
-    if (isComplete) used.push(...readFileSync(`${job}/environments`, 'utf8').split('\n'));
-    else removeReadOnlyTree(job);
-  }
+  const used = listPaths(store, 'jobs').map((job) => orUndefined(() => collectSnapshot(job)));
+  // A snapshot that cannot be read may need any environment.
+  if (used.includes(undefined)) return;
 
   for (const path of listPaths(store, 'environments')) {
-    if (used.includes(basename(path))) continue;
+    if (used.flat().includes(basename(path))) continue;
     // A partly deleted environment must not keep its name.
     renameSync(path, `${path}.deleted`);
     removeReadOnlyTree(`${path}.deleted`);
   }
+}
+
+/** Deletes a snapshot if its record says that its upload was interrupted. Returns the environments that it uses. */
+function collectSnapshot(job: string): string[] {
+  if (snapshotFormat.read(`${job}/record`)?.isComplete === false) {
+    removeReadOnlyTree(job);
+    return [];
+  }
+  const names = orUndefined(() => readFileSync(`${job}/environments`, 'utf8'), ignoreMissing);
+  return names?.split('\n') ?? [];
 }
 
 function listPaths(store: Store, section: Section): string[] {

@@ -253,14 +253,17 @@ db.close()`;
 
   defineUntrustedResultTests(run);
 
-  test('tells an outdated node from other failures by its exit status', async () => {
+  test('tells a node with another protocol from one that has failed', async () => {
     const { stderr } =
       await run(`${PROJECT} echo 'exec ssh "$@"' >rsh; DSH_RSH="bash $PWD/rsh" finish true
-      echo 'exec ssh "\${@/__handover/__unknown}"' >rsh; dshctl fetch $job
+      for protocol in 0 999; do
+        printf 'echo dsh-ready; echo %q' '{"protocol":'$protocol',"dsh":"9.9.9"}' >rsh; dshctl fetch $job
+      done
       echo 'echo dsh-ready; echo __handover has crashed >&2; exit 1' >rsh; dshctl fetch $job
       echo 'exec ssh "$@"' >rsh`);
     expect(stderr.trim().split('\n')).toEqual([
-      expect.stringMatching(/^dshctl: h2: .*__unknown.*; if its dsh is outdated, run dshctl up$/),
+      expect.stringMatching(/^dshctl: h2: its dsh is older than .*; run dshctl up h2$/),
+      expect.stringMatching(/^dshctl: h2: its dsh, 9\.9\.9, is newer .*; install that version on/),
       'dshctl: h2: __handover has crashed',
     ]);
   });

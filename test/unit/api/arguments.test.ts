@@ -1,8 +1,6 @@
 /** Tests how the API turns options into arguments. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { formatOptions } from '../../../src/api/arguments.ts';
-
-vi.stubGlobal('DSH_VERSION', '');
 
 test.each([
   [{ memLimit: '2G', cpus: 0, retry: undefined }, '--mem-limit=2G --cpus=0'],

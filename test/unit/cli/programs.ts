@@ -1,15 +1,10 @@
 /** Provides the command-line definitions of all programs to the CLI tests. */
-import { vi } from 'vitest';
 import { describeCommand } from '../../../src/cli/command-spec.ts';
 import { createDshClassic } from '../../../src/cli/programs/dsh-classic.ts';
 import { createDsh } from '../../../src/cli/programs/dsh.ts';
 import { createDshd } from '../../../src/cli/programs/dshd.ts';
 import { createDshexec } from '../../../src/cli/programs/dshexec.ts';
 import { createDshctl } from '../../../src/dshctl/program.ts';
-
-// The bundler normally defines this constant. Its value is irrelevant, because no generated file
-// contains the version.
-vi.stubGlobal('DSH_VERSION', '');
 
 /** The definition of the client. */
 export const dsh = describeCommand(createDsh());

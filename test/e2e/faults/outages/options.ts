@@ -1,5 +1,5 @@
 /** Checks that each execution and I/O option of dsh means the same wherever the command runs. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { createDsh } from '../../../../src/cli/programs/dsh.ts';
 import type { OutageLab } from '../../../fixtures/outage-lab.ts';
 
@@ -36,7 +36,6 @@ const placements = {
 /** Defines the tests. */
 export default function defineTests(lab: OutageLab): void {
   test('placement does not change what an option means', async () => {
-    vi.stubGlobal('DSH_VERSION', '');
     const names = createDsh()
       .options.filter(({ helpGroupHeading = '' }) => !placementGroups.includes(helpGroupHeading))
       .map(({ long }) => long);

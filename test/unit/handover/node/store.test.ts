@@ -1,7 +1,12 @@
-/** Tests where a node puts new snapshots, and that it keeps one that is being uploaded. */
+/** Tests where a node puts new snapshots, and which ones its garbage collection keeps. */
 import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { chooseDataHome, createSnapshot } from '../../../../src/handover/node/store.ts';
+import {
+  chooseDataHome,
+  createSnapshot,
+  removeSnapshot,
+} from '../../../../src/handover/node/store.ts';
 import { preloadAddon } from '../../../fixtures/addon.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
@@ -26,4 +31,33 @@ test('a submission keeps out garbage collection, but no other submission', () =>
     exclusive: 1,
     shared: 0,
   });
+});
+
+test('garbage collection deletes only what is known to be unused', () => {
+  preloadAddon();
+  const store = `${volume}/dsh-snapshots`;
+  const [{ path }] = createSnapshot(volume, '/app', []);
+  const create = (name: string, files: Record<string, string> = {}): string => {
+    const directory = `${store}/${name.replace('/', '/0123456789ab-')}`;
+    mkdirSync(directory);
+    for (const [file, text] of Object.entries(files)) writeFileSync(`${directory}/${file}`, text);
+    return directory;
+  };
+  const paths = {
+    interrupted: create('jobs/interrupted', { record: '{"format":1,"isComplete":false}' }),
+    unnumbered: create('jobs/unnumbered', { environments: '0123456789ab-used' }),
+    unmarked: create('jobs/unmarked'),
+    newer: create('jobs/newer', { record: '{"format":999,"isComplete":false}' }),
+    used: create('environments/used'),
+    unused: create('environments/unused'),
+  };
+  const listRemaining = () =>
+    Object.entries(paths).flatMap(([name, each]) => (existsSync(each) ? name : []));
+
+  removeSnapshot(path);
+  expect(listRemaining()).toEqual(['unnumbered', 'unmarked', 'newer', 'used', 'unused']);
+  expect(() => removeSnapshot(`${paths.newer}/project/app`)).toThrow('written by a newer dsh');
+  rmSync(paths.newer, { recursive: true });
+  removeSnapshot(path);
+  expect(listRemaining()).toEqual(['unnumbered', 'unmarked', 'used']);
 });

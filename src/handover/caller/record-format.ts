@@ -1,0 +1,127 @@
+/** Defines the stored form of a snapshot's local record (`records.ts`), and converts the earlier one. */
+import * as v from 'valibot';
+import type { Infer } from '../../core/schema.ts';
+import { defineRecordFormat } from '../../installation/record-format.ts';
+import {
+  type BaseUpdate,
+  parseBase,
+  serializeBase,
+  storedBaseSchema,
+  updateBase,
+} from '../../project/base.ts';
+import { deliverySchema, recordDelivery } from '../../project/deliveries.ts';
+import { DIRECTORY_DIGEST, listAllAncestors } from '../../project/listing.ts';
+import { readDirectoryInode } from '../../project/results-directory.ts';
+
+/** The record of what has been transferred for a snapshot, in both directions. */
+export type HandoverRecord = Infer<typeof recordSchema>;
+
+/** The description of what has been sent to the node for a snapshot. */
+export type SnapshotManifest = Infer<typeof manifestSchema>;
+
+/** A file of a snapshot, with its version on the node and its digest when the job was submitted. */
+export type SubmittedFile = SnapshotManifest['submitted'][number];
+
+const manifestSchema = v.object({
+  /** The local project. */
+  root: v.string(),
+  /** The project's copy on the node. */
+  directory: v.string(),
+  /** The entries of that copy. The digest is empty for those that the node has created. */
+  submitted: v.array(v.object({ name: v.string(), version: v.string(), digest: v.string() })),
+  /** The links of the project's `Tree`. */
+  links: v.array(v.tuple([v.string(), v.string()])),
+  /**
+   * The commit in the copy's repository, which is empty if it has none or if it is unknown. Absent
+   * without a repository.
+   */
+  commit: v.optional(v.string()),
+  /** The copies of the environments on the node. */
+  environments: v.array(v.string()),
+  /** The absolute paths of `--include` and `--allow`. */
+  includedPaths: v.array(v.string()),
+  allowedPaths: v.array(v.string()),
+});
+
+const recordSchema = v.object({
+  /** The first job that has used the snapshot. */
+  id: v.string(),
+  host: v.object({ name: v.string(), destination: v.string(), isLocal: v.boolean() }),
+  remoteShell: v.string(),
+  ...manifestSchema.entries,
+  /** The local directory of the results, and what it has received. Absent before the first fetch. */
+  results: v.optional(
+    v.object({ path: v.string(), inode: v.number(), base: v.optional(storedBaseSchema) }),
+  ),
+});
+
+/**
+ * The earliest record, which lists the fetched files. They went to the project itself, or to any
+ * number of other directories. It has `results` too if a later version has fetched the job.
+ */
+const deliveryListSchema = v.object({
+  ...v.pick(recordSchema, [
+    'id',
+    'host',
+    'remoteShell',
+    'root',
+    'directory',
+    'submitted',
+    'results',
+  ]).entries,
+  fetched: v.array(v.object({ ...deliverySchema.entries, target: v.string() })),
+});
+
+type DeliveryList = v.InferOutput<typeof deliveryListSchema>;
+
+const converted = v.pipe(deliveryListSchema, v.transform(convertDeliveryList));
+
+/** The format of `handovers/ID/record`. */
+export const handoverFormat = defineRecordFormat<HandoverRecord>({
+  format: 1,
+  schema: recordSchema,
+  migrations: {
+    0: v.lazy((stored) => (Object.hasOwn(stored as object, 'fetched') ? converted : recordSchema)),
+  },
+  advise: () =>
+    "copy the job's results from the node's dsh-snapshots directory, and delete the file",
+});
+
+function convertDeliveryList({ fetched, results, ...rest }: DeliveryList): HandoverRecord {
+  const hasRepository = rest.submitted.some(({ name }) => name === '.git');
+  return {
+    ...rest,
+    links: [],
+    commit: hasRepository ? '' : undefined,
+    environments: [],
+    includedPaths: [],
+    allowedPaths: [],
+    results: results ?? adoptLastTarget(fetched),
+  };
+}
+
+/** Returns the last directory that has received results and still exists, if fetches can continue there. */
+function adoptLastTarget(fetched: DeliveryList['fetched']): HandoverRecord['results'] {
+  const targets = [...Map.groupBy(fetched, ({ target }) => target)].reverse();
+  for (const [path, all] of targets) {
+    const deliveries = all.filter(({ effect }) => effect !== 'none');
+    // A file that was already there is the user's or another job's, so no fetch may change it.
+    const isShared = deliveries.some(
+      ({ effect, digest }) => effect === 'matched' && digest !== DIRECTORY_DIGEST,
+    );
+    const inode = readDirectoryInode(path);
+    if (inode === undefined || isShared || deliveries.length === 0) continue;
+
+    // A base has the directories that lead to its files, even those that were submitted.
+    const parents = [...listAllAncestors(deliveries.map(({ name }) => name))].map(
+      (name): BaseUpdate => ({
+        type: 'agree',
+        name,
+        state: { digest: DIRECTORY_DIGEST, remoteVersion: '' },
+      }),
+    );
+    const base = updateBase(parseBase(), [...parents, ...deliveries.map(recordDelivery)]);
+    return { path, inode, base: serializeBase(base) };
+  }
+  return undefined;
+}

@@ -1,0 +1,25 @@
+/**
+ * The version of the protocol between a handover's two ends, which `node/serve.ts` specifies.
+ *
+ * Each end's first line is a greeting. The caller sends its first request without waiting for the
+ * node's, so the check costs no round trip, and a node with another version performs no request.
+ */
+import * as v from 'valibot';
+import { parseJson, unsigned } from '../core/schema.ts';
+
+/** The protocol's version. Increment it with any change of a request or response. */
+export const HANDOVER_VERSION = 1;
+
+/** The first line of either end. Its form never changes. */
+export const greeting = { protocol: HANDOVER_VERSION, dsh: DSH_VERSION };
+
+const greetingSchema = v.object({
+  protocol: unsigned,
+  dsh: v.pipe(v.string(), v.regex(/^[\w.+-]{1,32}$/)),
+});
+
+/** Returns the greeting in a line, or undefined if it is none. */
+export function parseGreeting(line: string): typeof greeting | undefined {
+  const result = v.safeParse(greetingSchema, parseJson(line));
+  return result.success ? result.output : undefined;
+}
