@@ -19,6 +19,9 @@ export const risks = {
     'e2e/dsh/terminal-scenarios': ['^C', '^Z', 'a password prompt', 'an editor'],
     [SCENARIOS]: ['process substitution works', 'a loop handles every line of its list'],
   },
+  'An upgrade or a damaged record loses data': {
+    'e2e/upgrade/unreadable-records': ['refuses the commands that need it'],
+  },
   'The mount corrupts or loses data': {
     'native/fs/server/interleavings': ALL,
     'native/fs/server/journal': ALL,
