@@ -46,10 +46,15 @@ import { locateConflicts } from './state-paths.ts';
 export async function acceptResults(path: string, report: Reporter): Promise<string> {
   const directory = findRealPath(path);
   const isConflict = directory && dirname(directory) === findRealPath(locateConflicts());
-  const manifest = isConflict ? readManifest(directory) : undefined;
-  if (!directory || !manifest) {
+  if (!isConflict) {
     throw new Error(
-      `${path} is not a conflict directory; pass the one that dsh --sync printed after the conflict, or if it holds refused results, copy them yourself`,
+      `${path} is not a conflict directory; pass the one that dsh --sync printed after the conflict`,
+    );
+  }
+  const manifest = readManifest(directory);
+  if (!manifest) {
+    throw new Error(
+      `${path} holds results that were refused, or that an early dsh has set aside; copy them yourself`,
     );
   }
   const { root, repositories, remoteNowMs } = manifest;

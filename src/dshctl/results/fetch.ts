@@ -29,7 +29,7 @@ import {
   keepLargerFiles,
   selectEntries,
 } from '../../project/install-plan.ts';
-import { DIRECTORY_DIGEST, findRealPath, readEntry, sumSizes } from '../../project/listing.ts';
+import { type Entry, findRealPath, readEntry, sumSizes } from '../../project/listing.ts';
 import { describeDeferred, describeShrunk, receiveResults } from '../../project/receive.ts';
 import {
   createResultsDirectory,
@@ -39,7 +39,7 @@ import {
   RESULTS_PARENT_NAME,
 } from '../../project/results-directory.ts';
 import { InterruptedError } from '../../project/rsync.ts';
-import { PROTECTED_REASON } from '../../project/target.ts';
+import { PROTECTED_REASON, readLocalEntry } from '../../project/target.ts';
 import { withoutTaskSuffix } from '../jobs/job-id.ts';
 import { selectRecordIds } from './record-ids.ts';
 
@@ -84,13 +84,14 @@ async function fetchJob(
 ): Promise<boolean> {
   const { id, directory } = record;
   let results = await listResults(session, record);
-  prepareDirectory(leaveProject(record, results), into);
+  prepareDirectory(record, results, into);
   let steps = await receive(id, results);
 
   const isFinal = hasDeferred(steps) && !(await session.call('isInUse', directory));
   if (isFinal) {
     // The job may have been writing its last file during the first transfer.
     results = await listResults(session, record);
+    prepareDirectory(readRecord(id), results, into);
     steps = await receive(id, results);
   }
 
@@ -105,30 +106,15 @@ async function fetchJob(
   return !lacksCommits && !hasSkipped && !(isFinal && hasDeferred(steps));
 }
 
-/**
- * Returns the record without its directory, if that is the project and a fetch could change a
- * submitted file. Only a migrated record has its results in the project.
- */
-function leaveProject(record: HandoverRecord, { entries }: JobResults): HandoverRecord {
-  const { root, submitted, results } = record;
-  if (results?.path !== root) return record;
-  const fetchedNames = results.base?.common.map(([name]) => name) ?? [];
-  const names = new Set([...entries.map(({ name }) => name), ...fetchedNames]);
-  const isAffected = submitted.some(
-    ({ name, digest }) => digest !== DIRECTORY_DIGEST && names.has(name),
-  );
-  return isAffected ? { ...record, results: undefined } : record;
-}
-
 /** Creates and records a directory for the results, unless that of the last fetch is still to be used. */
-function prepareDirectory(record: HandoverRecord, into: string | undefined): void {
-  const { id, root, results } = record;
-  const lastParent = results && dirname(results.path);
-  const parent = resolve(into ?? lastParent ?? `${root}/${RESULTS_PARENT_NAME}`);
-  // Any other directory under that name may have another job's results, or the user's own files.
-  const isSameDirectory = results && readDirectoryInode(results.path) === results.inode;
-  if (isSameDirectory && findRealPath(parent) === lastParent) return;
-
+function prepareDirectory(
+  record: HandoverRecord,
+  results: JobResults,
+  into: string | undefined,
+): void {
+  if (mayContinue(record, results, into)) return;
+  const { id, root, results: last } = record;
+  const parent = resolve(into ?? findLastParent(record) ?? `${root}/${RESULTS_PARENT_NAME}`);
   if (into === undefined && isWithin(parent, root) && !existsSync(root)) {
     throw new Error(`the project ${root} is gone; use --into DIR`);
   }
@@ -141,19 +127,60 @@ function prepareDirectory(record: HandoverRecord, into: string | undefined): voi
     });
   }
   writeRecord({ ...record, results: { path, inode: readDirectoryInode(path)! } });
+  if (last?.isShared) {
+    printDiagnostic(
+      `the results of ${id} now go to ${formatPath(path)}, and those in ${last.path} are no longer updated`,
+    );
+  }
+}
+
+function mayContinue(
+  record: HandoverRecord,
+  results: JobResults,
+  into: string | undefined,
+): boolean {
+  const { results: last } = record;
+  // Any other directory under that name may have another job's results, or the user's own files.
+  if (!last || readDirectoryInode(last.path) !== last.inode) return false;
+  if (last.isShared) return into === undefined && onlyAddsFiles(record, results);
+  return into === undefined || findRealPath(resolve(into)) === dirname(last.path);
+}
+
+/**
+ * Returns whether a fetch would leave all existing files alone. In a shared directory, any of them
+ * may be the user's own, or the only copy of another job's result.
+ */
+function onlyAddsFiles({ results, submitted }: HandoverRecord, { entries }: JobResults): boolean {
+  const { path, base } = results!;
+  const { changes, removals } = findRemoteChanges(loadBase(path, base, entries).base, entries);
+  const submittedNames = new Set(submitted.map(({ name }) => name));
+  const isNew = ({ name, kind }: Entry): boolean => {
+    const local = readLocalEntry(path, name);
+    if (kind === 'directory') return !local || local.kind === 'directory';
+    return !local && !submittedNames.has(name);
+  };
+  return removals.length === 0 && changes.every(isNew);
+}
+
+/** Returns the directory that `--into` has named in the last fetch, or that was its default. */
+function findLastParent({ root, results }: HandoverRecord): string | undefined {
+  if (!results || results.path === root) return undefined;
+  return results.isShared ? results.path : dirname(results.path);
 }
 
 /** Brings the recorded directory up to date, and returns the steps. Throws on a conflict. */
 async function receive(id: string, results: JobResults): Promise<readonly InstallStep[]> {
   const record = readRecord(id);
-  const { path, inode, base: stored } = record.results!;
-  const { base, keptNames } = loadBase(path, stored, results.entries);
+  const directory = record.results!;
+  const { path } = directory;
+  const { base, keptNames } = loadBase(path, directory.base, results.entries);
   const source = { ...results, ...findRemoteChanges(base, results.entries) };
   const target = { path, policy: await loadPolicy(path), adjustSteps: keepLargerFiles };
   const { steps, error } = await receiveResults(source, target, {
     base,
     trash: locateTrash(id),
-    save: (next) => writeRecord({ ...record, results: { path, inode, base: serializeBase(next) } }),
+    save: (next) =>
+      writeRecord({ ...record, results: { ...directory, base: serializeBase(next) } }),
   });
 
   reportRemovals(id, steps, keptNames);

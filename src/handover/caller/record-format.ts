@@ -51,7 +51,13 @@ const recordSchema = v.object({
   ...manifestSchema.entries,
   /** The local directory of the results, and what it has received. Absent before the first fetch. */
   results: v.optional(
-    v.object({ path: v.string(), inode: v.number(), base: v.optional(storedBaseSchema) }),
+    v.object({
+      path: v.string(),
+      inode: v.number(),
+      base: v.optional(storedBaseSchema),
+      /** Whether the directory has other files too, as the project does. Only a migration sets it. */
+      isShared: v.optional(v.literal(true)),
+    }),
   ),
 });
 
@@ -84,7 +90,7 @@ export const handoverFormat = defineRecordFormat<HandoverRecord>({
     0: v.lazy((stored) => (Object.hasOwn(stored as object, 'fetched') ? converted : recordSchema)),
   },
   advise: () =>
-    "copy the job's results from the node's dsh-snapshots directory, and delete the file",
+    "copy the job's results from dsh-snapshots/jobs on the node, and delete its directory there and this file",
 });
 
 function convertDeliveryList({ fetched, results, ...rest }: DeliveryList): HandoverRecord {
@@ -100,17 +106,13 @@ function convertDeliveryList({ fetched, results, ...rest }: DeliveryList): Hando
   };
 }
 
-/** Returns the last directory that has received results and still exists, if fetches can continue there. */
+/** Returns the last directory that has received results and still exists. */
 function adoptLastTarget(fetched: DeliveryList['fetched']): HandoverRecord['results'] {
   const targets = [...Map.groupBy(fetched, ({ target }) => target)].reverse();
   for (const [path, all] of targets) {
     const deliveries = all.filter(({ effect }) => effect !== 'none');
-    // A file that was already there is the user's or another job's, so no fetch may change it.
-    const isShared = deliveries.some(
-      ({ effect, digest }) => effect === 'matched' && digest !== DIRECTORY_DIGEST,
-    );
     const inode = readDirectoryInode(path);
-    if (inode === undefined || isShared || deliveries.length === 0) continue;
+    if (inode === undefined || deliveries.length === 0) continue;
 
     // A base has the directories that lead to its files, even those that were submitted.
     const parents = [...listAllAncestors(deliveries.map(({ name }) => name))].map(
@@ -121,7 +123,7 @@ function adoptLastTarget(fetched: DeliveryList['fetched']): HandoverRecord['resu
       }),
     );
     const base = updateBase(parseBase(), [...parents, ...deliveries.map(recordDelivery)]);
-    return { path, inode, base: serializeBase(base) };
+    return { path, inode, base: serializeBase(base), isShared: true };
   }
   return undefined;
 }

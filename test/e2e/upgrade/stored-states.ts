@@ -176,8 +176,23 @@ const handovers: Store = {
     {
       name: 'fetched-into',
       create: `${handOver('echo 1 >first')}; dshctl fetch --into ../runs $job`,
-      use: `${continueJob('echo 2 >first')}; dshctl fetch $job >&2; cat $(find ../runs -name first); ls`,
+      use: `${continueJob('echo 2 >first')}; dshctl fetch $job >&2; cat ../runs/h2-*/first; ls`,
       expected: '2 deleted edited',
+    },
+    {
+      name: 'result-of-two-jobs',
+      until: '0b923713',
+      create: `${handOver('echo same >metrics')}; other=$job; ${handOver('echo same >metrics')}
+        dshctl fetch $job; dshctl fetch $other; dshctl clean $other`,
+      use: `${continueJob('echo 2 >metrics')}; dshctl fetch $job >&2; cat metrics dsh-results/*/metrics`,
+      expected: 'same 2',
+    },
+    {
+      name: 'edit-fetched-into-a-checkout',
+      until: '0b923713',
+      create: `${handOver('echo 1 >edited')}; cp -r . ../checkout; dshctl fetch --into ../checkout $job`,
+      use: `${continueJob('echo old >edited')}; dshctl fetch $job >&2; cat ../checkout/edited`,
+      expected: '1',
     },
     {
       name: 'removed-result',

@@ -26,7 +26,12 @@ test('keeps what was submitted, and continues in the directory of the fetch', ()
   expect(convert([{ ...model, target }])).toMatchObject({
     ...stored,
     commit: '',
-    results: { path: target, inode: statSync(target).ino, base: { common, pending: [] } },
+    results: {
+      path: target,
+      inode: statSync(target).ino,
+      isShared: true,
+      base: { common, pending: [] },
+    },
   });
 });
 
@@ -41,7 +46,7 @@ test('keeps both versions of a file whose installation was interrupted', () => {
 test.each([
   ['the last of several directories', [{ target: other }, { target }], target],
   ['an earlier one, if the last is gone', [{ target: other }, { target: `${target}/gone` }], other],
-  ['none that had the file already', [{ target, effect: 'matched' }], undefined],
+  ['one that had the file already', [{ target, effect: 'matched' }], target],
   ['none that has received nothing', [{ target, effect: 'none' }], undefined],
 ])('continues in %s', (_, changes, expected) => {
   expect(convert(changes.map((each) => ({ ...model, ...each }))).results?.path).toBe(expected);
