@@ -31,7 +31,9 @@ describe('npm installs a git URL', {
     const variables = Object.entries(process.env).filter(
       ([name]) => !name.startsWith('npm_') || name === 'npm_config_registry',
     );
-    const env = { ...Object.fromEntries(variables), HOME: home };
+    // With --prefix, npm would overlook the host's settings, which may name a proxy.
+    const { stdout: npm_config_globalconfig } = await execa`npm config get globalconfig`;
+    const env = { ...Object.fromEntries(variables), HOME: home, npm_config_globalconfig };
     const asUser = execa({ uid, gid: uid, env, extendEnv: false, cwd: home });
     await asUser`mkdir ${directory}`;
     await asUser({ cwd: `${home}/${directory}` })`npm install ${args} git+file://${home}/dsh`;
