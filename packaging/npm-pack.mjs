@@ -1,5 +1,6 @@
 /**
  * The hooks of `npm pack`, which let one package serve a cluster of x86_64 and aarch64 nodes.
+ * They also hide the `prepare` script meanwhile.
  *
  *     node packaging/npm-pack.mjs before    adds each architecture that has a cross compiler to `dist`
  *     node packaging/npm-pack.mjs after     removes them again
@@ -10,6 +11,7 @@ import { writeDigest } from '../tools/build/digest.mjs';
 import { exitWithError, log, projectDirectory } from '../tools/build/process.mjs';
 import { architectures } from './architectures.mjs';
 import { checkCompiler, crossBuild } from './cross-build.mjs';
+import { setPrepareHidden } from './prepare-script.mjs';
 
 const others = architectures.filter(({ unameName }) => unameName !== machine());
 
@@ -19,6 +21,7 @@ try {
     rmSync(`dist/${architecture.unameName}`, { recursive: true, force: true });
     if (process.argv[2] === 'before') await addArchitecture(architecture);
   }
+  setPrepareHidden('package.json', process.argv[2] === 'before');
   writeDigest(projectDirectory);
 } catch (error) {
   exitWithError('pack', error);

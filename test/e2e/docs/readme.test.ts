@@ -44,6 +44,7 @@ describe('an ordinary user who follows the README', {
 
   test('first runs commands without a cluster', () => {
     expect(readBlocks('Quick start')[0]).toMatch(/^dsh -H /m);
+    expect(installOutput).not.toContain('npm warn install-scripts');
     expect(installOutput).toMatch(/^kepler\n[^]*^README\.md$[^]*no problems/m);
   });
 
