@@ -116,7 +116,13 @@ export function createSnapshot(
   const basis = findLatest(store, 'jobs', hashValue(root));
   const job = mkdtempSync(`${store.path}/jobs/${hashValue(root)}-`);
   const copy = `${job}/${project}`;
-  snapshotFormat.write(`${job}/record`, { isComplete: false });
+  try {
+    snapshotFormat.write(`${job}/record`, { isComplete: false });
+  } catch (error) {
+    // Garbage collection spares a directory without a record.
+    removeReadOnlyTree(job);
+    throw error;
+  }
   mkdirSync(copy, { recursive: true });
   hideEnclosingRepository(job);
   const copies = environments.map((name) => {
