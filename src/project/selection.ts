@@ -1,5 +1,6 @@
 /** Finds the project, and selects the files to copy. */
 import { existsSync, readdirSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { isWithin } from '../core/text/path.ts';
@@ -36,13 +37,20 @@ interface Child {
  */
 const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|dsh-snapshots\/\w+\/[\da-f]{12}-[^/]+)(?:\/|$)/;
 
-/** Returns the root of the enclosing git repository, or else the working directory. */
+/**
+ * Returns the root of the enclosing git repository, or else the working directory.
+ *
+ * @throws If that is the home directory or one of its parents, which nobody means to copy.
+ */
 export function findProjectRoot(): string {
-  for (let path = process.cwd(); path !== '/'; path = dirname(path)) {
-    if (existsSync(`${path}/.git`)) return path;
-  }
-  if (process.cwd() === '/') throw new Error('cannot copy /; change to your project');
-  return process.cwd();
+  const root = findRepository(process.cwd()) ?? process.cwd();
+  if (root !== '/' && !isWithin(findRealPath(homedir()) ?? homedir(), root)) return root;
+  throw new Error(`dsh would copy all of ${root}; change to a project, or run git init in it`);
+}
+
+function findRepository(path: string): string | undefined {
+  if (path === '/') return undefined;
+  return existsSync(`${path}/.git`) ? path : findRepository(dirname(path));
 }
 
 /** Returns a project's root as $PWD spells it, which may be through a link. */
@@ -110,26 +118,40 @@ function selectUnignored(root: string, top: string): Selection {
   );
   const isRepository = ({ name, kind }: Entry): boolean =>
     kind === 'directory' && existsSync(`${root}/${name}/.git`);
-  const parts = [
+  return mergeSelections([
     { entries: listed.filter((entry) => !isRepository(entry)), ...walk(root, top, listed) },
     ...listed.filter(isRepository).map(({ name }) => selectUnignored(root, name)),
-  ];
+  ]);
+}
+
+/** Selects everything but the results of handed-over jobs, and what the repositories below ignore. */
+function selectWithoutGit(root: string): Selection {
+  const all = listTree(root, '.', SKIPPED);
+  const directories = all
+    .filter(({ name, kind }) => kind === 'directory' && name !== '.')
+    .map(({ name }) => name);
+  const tops = new Set(
+    directories.filter(
+      (name) => isResultsDirectory(root, name) || existsSync(`${root}/${name}/.git`),
+    ),
+  );
+  const isBelowTop = (name: string): boolean => listAncestors(name).some((each) => tops.has(each));
+  const outermost = [...tops].filter((name) => !isBelowTop(name));
+  const ignored = outermost.filter((name) => isResultsDirectory(root, name));
+  const repositories = outermost.filter((name) => !ignored.includes(name));
+  const entries = all.filter(({ name }) => !isBelowTop(name) && !tops.has(name));
+  return mergeSelections([
+    { entries, directories: repositories, ignored },
+    ...repositories.map((name) => selectUnignored(root, name)),
+  ]);
+}
+
+function mergeSelections(parts: readonly Selection[]): Selection {
   return {
     entries: parts.flatMap(({ entries }) => entries),
     directories: parts.flatMap(({ directories }) => directories),
     ignored: parts.flatMap(({ ignored }) => ignored),
   };
-}
-
-/** Selects everything but the results of handed-over jobs. */
-function selectWithoutGit(root: string): Selection {
-  const all = listTree(root, '.', SKIPPED);
-  const ignored = all
-    .filter(({ name, kind }) => kind === 'directory' && name !== '.')
-    .map(({ name }) => name)
-    .filter((name) => isResultsDirectory(root, name));
-  const entries = all.filter(({ name }) => !ignored.some((top) => isWithin(name, top)));
-  return { entries, directories: [], ignored };
 }
 
 /**

@@ -60,14 +60,15 @@ export function selectFiles(
   const entries = listed.filter(({ name, kind }) => kind !== 'directory' && isReachable(name));
   const names = new Set(entries.map(({ name }) => name));
   const parents = listAllAncestors([...names, ...includedNames]);
-  const tops = isRepository(root, '.') ? ['.', ...parents] : [];
+  // Outside a repository, even one whose files are all ignored has rules that nothing else applies.
+  const tops = new Set(['.', ...parents, ...(isRepository(root, '.') ? [] : directories)]);
   return {
     root,
     entries,
     names,
     directories: [...directories],
     ignored: selection.ignored.filter((name) => !isIncluded(includedNames, name)),
-    repositories: tops.filter((top) => isRepository(root, top)),
+    repositories: [...tops].filter((top) => isRepository(root, top)),
     parents,
     includedNames,
   };
@@ -173,6 +174,7 @@ export function listIgnoredLocally(
   const queries = entries.map((entry) => toQuery(root, entry));
   const ignored = new Set<string>();
   for (const top of new Set(queries.map((query) => query.top))) {
+    if (!isRepository(root, top)) continue;
     const paths = queries.filter((query) => query.top === top).map(({ path }) => path);
     for (const path of findIgnored(root, top, paths)) ignored.add(path);
   }

@@ -30,8 +30,8 @@ export interface RemoteListing {
 /** The paths that a listing must cover, even in an ignored directory. */
 export interface ListingScope {
   /**
-   * The top-level directories of the local repositories, starting with `.`. Without any, nothing is
-   * ignored.
+   * The top-level directories of the local repositories, starting with `.` if that is one. Outside
+   * them, nothing is ignored.
    */
   readonly repositories: readonly string[];
   /** The directories whose children are needed. */

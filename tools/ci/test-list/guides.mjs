@@ -167,6 +167,7 @@ export const guides = {
     'unit/sync/scenarios/conflicts': ALL,
     'unit/sync/scenarios/ignored-paths': ALL,
     'unit/sync/scenarios/includes': ALL,
+    'unit/sync/scenarios/projects': ALL,
     'unit/sync/scenarios/removals': ALL,
     'unit/sync/scenarios/times': ALL,
     'unit/sync/synchronize': ALL,
