@@ -94,3 +94,11 @@ const ageFields = [
   'disconnectedSecondsAgo',
   'finishedSecondsAgo',
 ] as const;
+
+/**
+ * Returns a job as other users see it. They get only the program of a finished one, because `ps`
+ * would no longer show its arguments either.
+ */
+export function hideArguments(job: JobReport): JobReport {
+  return isFinished(job) ? { ...job, command: job.command.split(/[\s=]/)[0]! } : job;
+}

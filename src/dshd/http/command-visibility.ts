@@ -1,5 +1,5 @@
 /**
- * Keeps the command lines of a single-user cluster from the node's other users, who can all reach the
+ * Keeps command lines from the node's other users, who can all reach the
  * HTTP port. The kernel says who owns the other end of a loopback connection. With `ssh -L`, that is
  * the user's own sshd process.
  */

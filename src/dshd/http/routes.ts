@@ -5,6 +5,7 @@ import { validator } from 'hono-openapi';
 import { HTTPException } from 'hono/http-exception';
 import { prometheusContentType } from 'prom-client';
 import * as v from 'valibot';
+import { hideArguments } from '../../core/jobs/job-state.ts';
 import * as api from '../../core/wire/web-api.ts';
 import type { Engine } from '../engine.ts';
 import { hideCommand, isTrustedConnection } from './command-visibility.ts';
@@ -53,10 +54,11 @@ function addClusterStateRoutes(routes: Routes, sources: RouteSources): void {
       schema: api.jobsResponseSchema,
     }),
     async (c) => {
-      const showsCommands = await mayShowCommands(sources, c.env);
+      const isTrusted = await isTrustedConnection(c.env.incoming.socket);
+      const hide = sources.isSingleUser ? hideCommand : hideArguments;
       const { jobs } = query(engine, 'jobs');
       return jsonResponse({
-        jobs: showsCommands ? jobs : jobs.map(hideCommand),
+        jobs: isTrusted ? jobs : jobs.map(hide),
       } satisfies api.JobsResponse);
     },
   );

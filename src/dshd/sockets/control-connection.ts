@@ -9,7 +9,7 @@ import {
 import type { DaemonInfo } from '../../core/wire/control-report.ts';
 import { type ControlRequest, decodeControlRequest } from '../../core/wire/control-request.ts';
 import { createLineSplitter } from '../../os/streams/line-splitter.ts';
-import { createUserVerifier } from './peer-user.ts';
+import { createUserVerifier, type UserVerifier } from './peer-user.ts';
 
 /**
  * The most response data that may wait for a client to read it. Above this limit, the daemon stops
@@ -46,7 +46,7 @@ interface ConnectionOptions {
 export class ControlConnection {
   readonly #socket: Socket;
   readonly #options: ConnectionOptions;
-  readonly #verifier: ReturnType<typeof createUserVerifier>;
+  readonly #verifier: UserVerifier;
   readonly #splitter = createLineSplitter(CONTROL_REQUEST_BYTES_MAX);
   readonly #idsAwaitingResponse = new Set<number | undefined>();
   #bufferedLines: string[] = [];
@@ -78,7 +78,7 @@ export class ControlConnection {
 
   reply(response: ControlReply): void {
     this.#idsAwaitingResponse.delete(response.id);
-    this.#socket.write(`${JSON.stringify(response)}\n`);
+    this.#socket.write(`${JSON.stringify(this.#verifier.redact(response))}\n`);
     this.#closeIfDone();
   }
 

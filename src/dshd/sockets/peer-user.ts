@@ -6,6 +6,7 @@ import { statSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { isAccounted } from '../../core/admission/accounts.ts';
+import { hideArguments } from '../../core/jobs/job-state.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { LABEL_USER_MAX } from '../../core/wire/constraints.ts';
 import type { ControlReply } from '../../core/wire/control.ts';
@@ -34,6 +35,14 @@ interface VerifierHandlers {
   onIdle(): void;
 }
 
+/** The part of a connection that knows its user. */
+export interface UserVerifier {
+  submit(request: ControlRequest): void;
+  /** Returns a response without what this user must not see. */
+  redact(reply: ControlReply): ControlReply;
+  isBusy(): boolean;
+}
+
 /**
  * Forwards a connection's requests under the name of its real user, whom it looks up on first need.
  * While it is busy with the lookup, the caller must hold back further requests until `onIdle`.
@@ -42,7 +51,7 @@ export function createUserVerifier(
   socket: Socket,
   path: string,
   handlers: VerifierHandlers,
-): { submit(request: ControlRequest): void; isBusy(): boolean } {
+): UserVerifier {
   let peer: PeerUser | undefined;
   let isBusy = false;
 
@@ -63,8 +72,13 @@ export function createUserVerifier(
 
   return {
     submit(request) {
-      if (!peer && namesUser(request)) void identifyAndForward(request);
+      if (!peer && dependsOnUser(request)) void identifyAndForward(request);
       else handlers.forward(applyPeerUser(request, peer));
+    },
+    redact(reply) {
+      if (reply.op !== 'jobs' || (peer && peer.name === undefined)) return reply;
+      const jobs = reply.jobs.map((job) => (job.user === peer?.name ? job : hideArguments(job)));
+      return { ...reply, jobs };
     },
     isBusy: () => isBusy,
   };
@@ -82,13 +96,13 @@ export function isSingleUser(socketPath: string): boolean {
   return directory.uid === process.getuid!() && (directory.mode & 0o077) === 0;
 }
 
-function namesUser({ op }: ControlRequest): boolean {
-  return op === 'place' || op === 'resume' || op === 'reused' || op === 'publish';
+function dependsOnUser({ op }: ControlRequest): boolean {
+  return ['place', 'resume', 'reused', 'publish', 'jobs'].includes(op);
 }
 
 /** Returns whether a decision depends on the request's user. Other jobs may run anonymously. */
 function needsAccount(request: ControlRequest): boolean {
-  return request.op === 'place' ? isAccounted(request) : request.op !== 'reused';
+  return request.op === 'place' ? isAccounted(request) : !['reused', 'jobs'].includes(request.op);
 }
 
 /** Replaces the user that a request claims with the connection's user, or with none. */

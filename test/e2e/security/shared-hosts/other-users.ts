@@ -118,6 +118,16 @@ export default function testOtherUsers(hosts: BareHosts): void {
     expect(await hosts.check(listOpen('h1'), 'h2')).toBe('');
   });
 
+  test('a shared daemon shows the arguments of finished commands only to their user', async () => {
+    await startSystemDaemon();
+    const list = 'dshctl jobs --finished';
+    await hosts.check(`dsh true first-secret; dshctl wait $(dsh --detach true second-secret)`);
+    expect((await hosts.check(list)).match(/true \w+-secret/g)).toHaveLength(2);
+    await expect.poll(async () => (await asBen(list)).stdout.match(/ true$/gm)).toHaveLength(2);
+    const { stdout } = await asBen(fetchPage('http://localhost:8383/api/v1/jobs'));
+    expect(JSON.parse(stdout).jobs).toMatchObject([{ command: 'true' }, { command: 'true' }]);
+  });
+
   test('the explanation of a pending job shows another user no command', async () => {
     const url = /web page: (\S+?)\/?$/m.exec(await hosts.check('dshctl up'))![1]!;
     const explainAll = `for job in $(seq 9); do exec 3<>/dev/tcp/127.0.0.1/${new URL(url).port}
