@@ -10,6 +10,7 @@ import type { ruleKinds } from '../core/wire/file-server.ts';
 import {
   HOME_CONFIG_DIRECTORY,
   HOME_STATE_DIRECTORY,
+  HOME_TRUST_LIST,
   privatePaths,
 } from '../installation/private-directory.ts';
 
@@ -26,6 +27,7 @@ export function listHomeRules(home: string): Rule[] {
     ...toRules('secret', secrets, home),
     ...toRules('read-only', [...shellFiles, ...otherStartupFiles, ...neededStartupFiles], home),
     ...toRules('readable', [...neededStartupFiles, ...publicSshFiles], home),
+    ...toRules('readable', [...packageSettings, HOME_TRUST_LIST], home),
     ...toRules('usable', [...caches, ...toolchains], home),
   ];
 }
@@ -138,12 +140,23 @@ const toolchains = words(`.cargo .rustup .conda .mamba .local/share/mamba .pixi 
   .local/share/pipx .local/lib .local/lib64 .local/include .nvm .volta .bun .sdkman .jdks .rbenv
   .asdf .local/share/mise .ghcup .opam .elan .julia/artifacts .julia/compiled .julia/packages`);
 
-/** The settings of build tools, which may hold credentials. The scan follows their links too. */
-export const toolSettings = words(`.npmrc .yarnrc .yarnrc.yml .condarc .mambarc .config/pip/pip.conf
-  .pip/pip.conf .config/uv/uv.toml .m2/settings.xml .m2/toolchains.xml .mavenrc
-  .gradle/gradle.properties .jupyter/jupyter_config.py .jupyter/jupyter_config.json
+/**
+ * The settings of package managers. They may hold a registry's token, but a tool that cannot read
+ * them silently installs from the public registry.
+ */
+const packageSettings = words(`.npmrc .yarnrc .yarnrc.yml .config/pnpm .bunfig.toml
+  .config/pip/pip.conf .pip/pip.conf .config/uv/uv.toml .config/pypoetry/config.toml
+  .config/pdm/config.toml .pydistutils.cfg .condarc .mambarc .config/conda .config/pixi/config.toml
+  .m2/settings.xml .m2/toolchains.xml .mavenrc .gradle/gradle.properties .sbt/repositories .gemrc
+  .bundle/config .nuget/NuGet .config/NuGet .config/composer/config.json .composer/config.json`);
+
+/** The settings of tools, which may hold credentials. The scan follows their links too. */
+export const toolSettings = [
+  ...packageSettings,
+  ...words(`.jupyter/jupyter_config.py .jupyter/jupyter_config.json
   .jupyter/jupyter_server_config.py .jupyter/jupyter_lab_config.py .jupyter/jupyter_notebook_config.py
-  .jupyter/jupyter_nbconvert_config.py`);
+  .jupyter/jupyter_nbconvert_config.py`),
+];
 
 /** The state of tools that is owner-only merely because of the user's umask. */
 export const toolState = words('.jupyter/migrated .jupyter/lab .jupyter/nbconfig .gitignore*');

@@ -68,7 +68,8 @@ function isPermitted(rules: readonly Rule[], path: string, action: Action): bool
     Math.max(0, ...matching.filter(({ kind }) => kinds.includes(kind)).map(getDepth));
 
   if (depth('allow') > 0) return true;
-  const isGuarded = depth('private') > depth('usable', 'readable');
+  const exemptDepth = action === 'read' ? depth('usable', 'readable') : depth('usable');
+  const isGuarded = depth('private') > exemptDepth;
   if (stats && isGuarded && isOwnerOnly(path.split('/'), depth('private'))) return false;
   if (action === 'read') return depth('secret') <= depth('readable');
 

@@ -19,6 +19,9 @@ export const HOME_STATE_DIRECTORY = '.local/state/dsh';
 /** The configuration of single-user clusters, relative to the home directory. */
 export const HOME_CONFIG_DIRECTORY = '.config/dsh';
 
+/** The list of trusted hosts, relative to the home directory. */
+export const HOME_TRUST_LIST = `${HOME_CONFIG_DIRECTORY}/trusted-hosts`;
+
 /** The temporary directory of `npm run demo`, if this process runs in its simulated cluster. */
 export const demoDirectory = env['DSH_DEMO'] || undefined;
 
@@ -56,7 +59,16 @@ export const privatePaths = {
  * The entries of `privatePaths.persistent` and `privatePaths.home` that dsh can create again: its
  * programs and caches. Only these are deleted when dsh leaves a host.
  */
-export const DISPOSABLE_NAMES = ['bin', 'lib', 'share', 'archives', 'files', 'history', 'profiles'];
+export const DISPOSABLE_NAMES = [
+  'bin',
+  'lib',
+  'share',
+  'archives',
+  'files',
+  'history',
+  'profiles',
+  'notices',
+];
 
 /**
  * Checks that `path` is a directory rather than a symbolic link, belongs to this user and has mode

@@ -105,9 +105,6 @@ const tools: readonly Tool[] = [
   },
 ];
 
-/** With umask 077, these are owner-only, and so protected. */
-const SETTINGS = ['~/.npmrc', '~/.config/pip/pip.conf', '~/.condarc', '~/.m2/settings.xml'];
-
 describe('real tools', { tags: scenarioLabTags, timeout: 900_000 }, () => {
   const lab = useScenarioLab();
   beforeAll(() => borrowTools(lab));
@@ -117,7 +114,6 @@ describe('real tools', { tags: scenarioLabTags, timeout: 900_000 }, () => {
       test(name, { tags }, async ({ skip }) => {
         skip(!isAvailable, 'the tool is not installed');
         const script = `set -e; umask ${umask}; mode=${umask === '022' ? 644 : 600}; PATH=/opt/rust/bin:$PATH
-        ${umask === '077' ? `export DSH_ALLOW=${SETTINGS.join(':')}` : ''}
         clean() { find ~ -maxdepth 1 -name '.*' ! -name .ssh -exec rm -rf {} +; }
         cat >use <<'END'\n${use}\nEND
         clean; mkdir one two; cd one\n${setup}\n$on sh -e ../use; $on sh -e ../use; sh -e ../use

@@ -98,7 +98,7 @@ test('grants the repository and the toolchains, but not the files next to bin', 
   expect(rules).not.toContain('usable ~/.tool');
 });
 
-test('keeps the settings of tools private with umask 077, also behind links', async () => {
+test('lets nodes read only the settings of package managers, also behind links', async () => {
   write('.m2/settings.xml', '<settings><offline/></settings>');
   link('.config/pip/pip.conf', '../../dotfiles/pip.conf');
   link('Downloads', 'elsewhere');
@@ -106,7 +106,10 @@ test('keeps the settings of tools private with umask 077, also behind links', as
   expect(rules).toEqual(
     expect.arrayContaining(['private ~/dotfiles/pip.conf', 'private ~/elsewhere']),
   );
-  expect(rules).not.toContain('readable ~/.m2/settings.xml');
+  expect(rules).toEqual(
+    expect.arrayContaining(['readable ~/dotfiles/pip.conf', 'readable ~/.m2/settings.xml']),
+  );
+  expect(rules).not.toContain('readable ~/.jupyter/jupyter_config.py');
 });
 
 test.for([

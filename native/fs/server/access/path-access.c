@@ -119,11 +119,11 @@ struct access find_access(struct filesystem *fs, const char *path, const struct 
 	bool is_working = depths[RULE_WORKING] > 0 || is_in_tmp(path);
 	access.area = is_working ? AREA_WORKING : is_system_path(path) ? AREA_SYSTEM : AREA_OTHER;
 	access.is_allowed = depths[RULE_ALLOW] > 0;
-	access.is_guarded =
-		depths[RULE_PRIVATE] > depths[RULE_USABLE] && depths[RULE_PRIVATE] > depths[RULE_READABLE];
+	access.is_guarded = depths[RULE_PRIVATE] > depths[RULE_USABLE];
 	access.is_private = access.is_guarded && status != NULL &&
 	                    is_private_file(fs, path, status, depths[RULE_PRIVATE]);
-	access.is_unreadable = access.is_private || depths[RULE_SECRET] > depths[RULE_READABLE];
+	access.is_unreadable = (access.is_private && depths[RULE_PRIVATE] > depths[RULE_READABLE]) ||
+	                       depths[RULE_SECRET] > depths[RULE_READABLE];
 	access.is_unchangeable = depths[RULE_SECRET] > 0 || depths[RULE_READ_ONLY] > 0;
 	if (status == NULL)
 		return access;

@@ -22,7 +22,7 @@ enum rule_kind {
 	RULE_PRIVATE,
 	/* An exemption from RULE_PRIVATE, unless that rule is more specific. */
 	RULE_USABLE,
-	/* An exemption from RULE_PRIVATE and from RULE_SECRET's ban on reading, unless they are more specific. */
+	/* An exemption from the bans on reading of RULE_PRIVATE and RULE_SECRET, unless they are more specific. */
 	RULE_READABLE,
 	/* An exemption from all three restrictions. */
 	RULE_ALLOW,

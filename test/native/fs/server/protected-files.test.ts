@@ -105,7 +105,7 @@ async function setAcl(name: string, kind: string, ...entries: number[]): Promise
 
 test('lists protected files, but reveals neither their content nor their hash', async () => {
   const ownerOnly = [
-    '.npmrc',
+    '.tokenrc',
     '.tool/token',
     '.config/tool/a/token',
     '.local/share/tool/key',
@@ -151,7 +151,7 @@ test('lists protected files, but reveals neither their content nor their hash', 
   }
   expect(await chmod('.mail', 0o755)).toBe(EACCES);
   expect(await chmod('.mail', 0o700)).toBe(0);
-  for (const name of ['.mail', '.npmrc']) {
+  for (const name of ['.mail', '.tokenrc']) {
     expect(await setAcl(name, 'access', 0x70001, 0, 0x00004, 0, 0x50020, 0), name).toBe(EACCES);
   }
   expect(pushed).not.toContain('secret');
@@ -161,7 +161,8 @@ test('agrees with the policy for snapshots and fetches', async () => {
   const directories = '. work .ssh .ßh .AWS .tool .mail/p .cache/a .cargo .local/bin settings/kube';
   const files = ['a', 'b', '.bashrc', 'key.pub', 'credentials', 'krb5cc_1'];
   const names = directories.split(' ').flatMap((each) => files.map((file) => join(each, file)));
-  for (const name of names) write(name, name.endsWith('b') ? 0o600 : 0o644);
+  names.push('.npmrc');
+  for (const name of names) write(name, /b$|npmrc/.test(name) ? 0o600 : 0o644);
   chmodSync(at('.mail'), 0o700);
   await attacker.startCommand({}, [at('.ssh/a')]);
   const policy = await loadAccessCheck(attacker.home, [at('.ssh/a')], attacker.home);
