@@ -102,14 +102,22 @@ static napi_value shut_down(napi_env env, napi_callback_info call)
 	return to_result(env, shutdown(read_arguments(env, call).descriptor, SHUT_RDWR));
 }
 
+static bool read_peer(napi_env env, napi_callback_info call, struct ucred *peer)
+{
+	socklen_t length = sizeof *peer;
+	return getsockopt(read_arguments(env, call).descriptor, SOL_SOCKET, SO_PEERCRED, peer, &length) == 0;
+}
+
 static napi_value get_peer_uid(napi_env env, napi_callback_info call)
 {
-	int socket = read_arguments(env, call).descriptor;
 	struct ucred peer;
-	socklen_t length = sizeof peer;
-	if (getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &length) < 0)
-		return NULL;
-	return to_result(env, peer.uid);
+	return read_peer(env, call, &peer) ? to_result(env, peer.uid) : NULL;
+}
+
+static napi_value get_peer_pid(napi_env env, napi_callback_info call)
+{
+	struct ucred peer;
+	return read_peer(env, call, &peer) && peer.pid > 0 ? to_result(env, peer.pid) : NULL;
 }
 
 static napi_value get_peer_path(napi_env env, napi_callback_info call)
@@ -182,6 +190,7 @@ __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_e
 	export_function(env, exports, "accept", accept_connection);
 	export_function(env, exports, "shutDown", shut_down);
 	export_function(env, exports, "getPeerUid", get_peer_uid);
+	export_function(env, exports, "getPeerPid", get_peer_pid);
 	export_function(env, exports, "getPeerPath", get_peer_path);
 	export_function(env, exports, "flock", lock_file);
 	export_function(env, exports, "syncfs", sync_filesystem);

@@ -54,6 +54,7 @@ enum {
 #define TERMINATOR_NAME "dsh-terminate"
 #define INPUT_PROBE_NAME "dsh-probe-input"
 #define OUTCOME_VARIABLE "DSH_OUTCOME_FD"
+#define STANDALONE_CLUSTER_ID "standalone"
 #define TUNNEL_SUFFIX ".ssh"
 #define OBSTACLE_SEPARATOR " obstacle="
 #define LEFTOVERS_MESSAGE "terminating the processes that the command has left running"

@@ -57,3 +57,6 @@ export const INPUT_PROBE_NAME = 'dsh-probe-input';
 
 /** The variable that names the descriptor for the client's outcome (`wire/job-frames.ts`). */
 export const OUTCOME_VARIABLE = 'DSH_OUTCOME_FD';
+
+/** The ID of the one-node cluster with which a host that is no node queues handed-over jobs. */
+export const STANDALONE_CLUSTER_ID = 'standalone';

@@ -9,6 +9,7 @@ import {
   defineDoctor,
   defineDown,
   defineRepair,
+  defineTrust,
   defineUninstall,
   defineUp,
 } from './cli/cluster.ts';
@@ -41,7 +42,7 @@ export function createDshctl(): Command {
 }
 
 const commandGroups = {
-  'Cluster:': [defineUp, defineDown, defineDoctor, defineUninstall, defineRepair],
+  'Cluster:': [defineUp, defineDown, defineTrust, defineDoctor, defineUninstall, defineRepair],
   'Nodes:': [defineStatus, defineTop, defineDrain, defineResume],
   'Jobs:': [defineJobs, defineLogs, defineWait, defineKill, defineRerun, defineHandover],
   'Copied projects (dsh --sync):': [defineAccept, defineUninclude],

@@ -121,7 +121,7 @@ async function assemble(startup: Startup): Promise<Daemon['reload']> {
   const { network, peers } = await openGossip(startup, engine, () => settings);
   const controlSocket = register(await serveClients(startup, engine, () => settings));
   peers.configure();
-  await openTcpPorts(startup, engine, nodeName);
+  if (!options.standalone) await openTcpPorts(startup, engine, nodeName);
 
   sampler.sampleSoon();
   pidFile.write();

@@ -37,6 +37,8 @@ export interface FormatDefinition<Value> {
 export interface RecordFormat<Value> extends FormatDefinition<Value> {
   /** Returns the record in a file, or undefined if the file does not exist. */
   read(path: string): Value | undefined;
+  /** Does what `read` does without blocking, for the agent. */
+  readAsync(path: string): Promise<Value | undefined>;
   /** Returns the record in a file that another record refers to, and that must therefore exist. */
   readRequired(path: string): Value;
   /** Returns the record in the text of a file on another host. Does not throw. */
@@ -62,9 +64,15 @@ export function defineRecordFormat<Value extends object>(
     return text === undefined ? undefined : decode(definition, path, text);
   }
 
+  async function readAsync(path: string): Promise<Value | undefined> {
+    const text = await readTextAsync(definition, path);
+    return text === undefined ? undefined : decode(definition, path, text);
+  }
+
   return {
     ...definition,
     read,
+    readAsync,
     readRequired: (path) => read(path) ?? refuse(definition, path, `${path} is missing`),
     parse: (text) => convert(definition, parseJson(text)),
     write(path, value) {
@@ -73,9 +81,7 @@ export function defineRecordFormat<Value extends object>(
     },
     async writeAsync(path, value) {
       const text = serialize(value);
-      const previous = await readFile(path, 'utf8').catch((error: unknown) =>
-        handleReadError(definition, path, error),
-      );
+      const previous = await readTextAsync(definition, path);
       if (previous === text) return;
       if (previous !== undefined) decode(definition, path, previous);
       await replaceFile(path, text, { mode, flush: true });
@@ -89,6 +95,13 @@ function readIfPresent(definition: FormatDefinition<unknown>, path: string): str
   } catch (error) {
     return handleReadError(definition, path, error);
   }
+}
+
+function readTextAsync(
+  definition: FormatDefinition<unknown>,
+  path: string,
+): Promise<string | undefined> {
+  return readFile(path, 'utf8').catch((error: unknown) => handleReadError(definition, path, error));
 }
 
 function handleReadError(

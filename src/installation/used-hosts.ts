@@ -15,7 +15,7 @@ const usedHostSchema = v.object({
   remoteShell: v.array(v.string()),
   /**
    * The name and cluster of a node that an earlier `dshctl uninstall` could not reach, and whose
-   * cluster is gone.
+   * cluster is gone. Or those of a standalone host, whose cluster is `STANDALONE_CLUSTER_ID`.
    */
   node: v.exactOptional(v.object({ name: v.string(), clusterId: v.string() })),
   /**

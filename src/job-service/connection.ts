@@ -21,6 +21,7 @@ import { checkCaller, exitIfUnableToStartJobs, inheritSessionVariables } from '.
 import { logIfServiceBug } from './error-log.ts';
 import { followJob, listActiveCopies, pollNodes } from './follow.ts';
 import { queryJobs, waitForJobs } from './queries.ts';
+import { eraseEnvironments } from './retention.ts';
 import { type Service, waitForCycle } from './service-state.ts';
 import { submitJob } from './submit.ts';
 import { changeTasks } from './supervision.ts';
@@ -97,6 +98,9 @@ async function handleRequest(
       return undefined;
     case 'unfollow':
       for (const job of listActiveCopies(service, request.nodes)) service.store.removeCopy(job);
+      return undefined;
+    case 'erase':
+      eraseEnvironments(service.store, request.ids);
       return undefined;
     case 'wait':
       return waitForJobs(service, client, request);

@@ -1,6 +1,6 @@
-/** Deletes old jobs and logs, so that they do not fill the disk. */
+/** Deletes old jobs and logs, so that they do not fill the disk, and environments, which may hold secrets. */
 import { parseDependency } from '../core/detached/dependencies.ts';
-import { findTasks, type Job, listTasks } from '../core/detached/job.ts';
+import { findTasks, isTaskFinished, type Job, listTasks } from '../core/detached/job.ts';
 import { getLogDirectory } from '../clients/jobs/job-log.ts';
 import { removeTree } from '../os/write-files.ts';
 import type { JobStore } from './store.ts';
@@ -47,6 +47,37 @@ function removeOldJobs(store: JobStore, cutoffMs: number): void {
 export function removeJobs(store: JobStore, jobs: readonly Job[]): void {
   for (const { task } of listTasks(jobs)) removeLog(task.number);
   store.remove(jobs);
+}
+
+/** Matches the variables with which a job's daemon is found and started, in order to list the job. */
+const KEPT_VARIABLE = /^(?:DSH_SOCKET|HOME|PATH)=/;
+
+/** Erases the environments of jobs and copies. Their records and logs stay. */
+export function eraseEnvironments(store: JobStore, ids: readonly string[]): void {
+  const erase = (entries: readonly string[] = []): string[] =>
+    entries.filter((entry) => KEPT_VARIABLE.test(entry));
+  store.requestErasure();
+  for (const id of ids) {
+    const copy = store.copies.get(id);
+    const job = copy ? undefined : findTasks(id, store.find)[0]?.job;
+    if (copy?.source?.destination && !copy.tasks.every(isTaskFinished)) {
+      // No poll may ever reach this job's host again.
+      store.removeCopy(copy);
+    } else if (copy?.source) {
+      store.saveCopy({
+        ...copy,
+        source: { ...copy.source, environment: erase(copy.source.environment) },
+      });
+    } else if (job) {
+      const launch = store.readLaunch(job);
+      store.replaceLaunch(job, {
+        ...launch,
+        environment: erase(launch.environment),
+        isErased: true,
+      });
+    }
+  }
+  store.eraseDeleted();
 }
 
 function removeLog(taskNumber: number): void {

@@ -104,6 +104,11 @@ export class JobStore {
     return JSON.parse(this.#select<string>('SELECT launch FROM jobs WHERE id = ?', id)[0]!);
   }
 
+  /** Replaces a job's launch durably, or throws. */
+  replaceLaunch({ id }: Job, launch: Launch): void {
+    this.#prepare('UPDATE jobs SET launch = ? WHERE id = ?').run(toErasableJson(launch), id);
+  }
+
   /** Returns the lowest ID above all that were ever used. */
   getNextId(): number {
     const [last] = this.#select<number>('SELECT seq FROM sqlite_sequence');
@@ -152,7 +157,7 @@ export class JobStore {
   /** Deletes jobs with their tasks. */
   remove(jobs: readonly Job[]): void {
     this.commit();
-    if (jobs.length > 0) requestErasure(this.#path);
+    if (jobs.length > 0) this.requestErasure();
     transact(this.#database, () => {
       for (const job of jobs) {
         this.#prepare('DELETE FROM jobs WHERE id = ?').run(job.id);
@@ -172,7 +177,7 @@ export class JobStore {
   }
 
   removeCopy(job: Job): void {
-    requestErasure(this.#path);
+    this.requestErasure();
     this.copies.delete(formatId(job));
     this.#prepare('DELETE FROM copies WHERE id = ?').run(formatId(job));
     this.#deleteSubmitters(job);
@@ -206,6 +211,11 @@ export class JobStore {
         for (const each of lineage) this.#prepare(update).run(id, each);
       }
     });
+  }
+
+  /** Makes `eraseDeleted` act, even after a crash. Call it before deleting or replacing secrets. */
+  requestErasure(): void {
+    requestErasure(this.#path);
   }
 
   /** Erases what remains on disk of the deleted jobs, because their environments may hold secrets. */

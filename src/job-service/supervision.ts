@@ -236,8 +236,11 @@ export async function changeTasks(
     await waitForCycle(service, client, () => selectTasks(service, ids).every(isReachable));
   }
 
+  const selected = selectTasks(service, ids);
+  if (typeof change === 'string' && change !== 'cancel') refuseErased(service, selected);
+
   const changed: JobTask[] = [];
-  for (const { job, task } of selectTasks(service, ids)) {
+  for (const { job, task } of selected) {
     const isRepeatedRequest = task.changeKey === key;
     if (!isRepeatedRequest) {
       const next = applyChange({ job, task }, change, Date.now());
@@ -259,4 +262,11 @@ export async function changeTasks(
     for (const job of jobs) service.store.addSubmitters(job, submitters);
   }
   return changed.map(formatTaskId);
+}
+
+function refuseErased({ store }: Service, tasks: readonly JobTask[]): void {
+  const erased = [...new Set(tasks.map(({ job }) => job))].find(
+    (job) => store.readLaunch(job).isErased,
+  );
+  if (erased) throw new Error(`job ${erased.id}: it has been cleaned; submit it again`);
 }

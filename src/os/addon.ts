@@ -20,6 +20,8 @@ export interface Addon {
   shutDown(socket: number): void;
   /** Returns the user at the other end of a Unix socket. */
   getPeerUid(socket: number): number | undefined;
+  /** Returns the process at the other end of a Unix socket, if it is in this PID namespace. */
+  getPeerPid(socket: number): number | undefined;
   /** Returns the path that the other end of a Unix socket has passed to bind(2), if any. */
   getPeerPath(socket: number): string | undefined;
   /** Calls flock(2), which may block. Returns 0 or an errno value. */

@@ -20,9 +20,12 @@ const FILTER = 'while read -r line && [ "$line" != dsh-ready ]; do :; done; exec
  */
 export const FILTER_SCRIPT = `shift; exec 3>&1; status=$({ (${RUN}; echo $? >&4) | (${FILTER}) >&3; } 4>&1); exit \${status:-255}`;
 
+/** The error for a host that ssh cannot reach, or that refuses the login. */
+export class LoginError extends Error {}
+
 /** Connects to a host, if the shell shares connections. Throws a one-line error if that fails. */
 export async function openFilteredLogin(host: Host, shell: RemoteShell): Promise<FilteredLogin> {
   const login = host.isLocal ? { argv: ['sh', '-c'] } : await prepareLogin(host, shell);
-  if ('status' in login) throw new Error(`${host.name}: ${failureReason(login)}`);
+  if ('status' in login) throw new LoginError(`${host.name}: ${failureReason(login)}`);
   return { host, env: { ...process.env, DSH_LOGIN: login.argv.map(quoteForShell).join(' ') } };
 }

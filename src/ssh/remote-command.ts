@@ -11,7 +11,7 @@ import { formatDuration, formatSize } from '../core/text/quantity.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 import { CONNECTIONS_MAX, isSsh, remoteArgv } from './remote-shell.ts';
-import { buildDshctlCall, TEXT_LENGTH_MAX } from './remote-dshctl.ts';
+import { buildDshctlCall, type DshctlHost, TEXT_LENGTH_MAX } from './remote-dshctl.ts';
 import { extendTimeoutMs, listLoginMethods } from './ssh-config.ts';
 import type { CommandResult, RemoteShell } from './shell-options.ts';
 import { startSpinner } from '../cli/progress.ts';
@@ -137,20 +137,23 @@ export function expectSuccess(result: CommandResult): string {
 
 const SSH_FAILURE_STATUS = 255;
 
+/** The exit status when a program of dsh, Node.js or one of its libraries is missing. */
+export const NOT_FOUND_STATUS = 127;
+
 const forwardedSignals = ['SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Runs `dshctl ARGS` on a remote node through dsh, which relays output, signals and the exit
+ * Runs `dshctl ARGS` on another host through dsh, which relays output, signals and the exit
  * status. If `onOutput` is given, the command's stdout is passed to it instead of being printed.
  * Aborting `cancelSignal` terminates the command.
  */
 export async function runDshctlOn(
-  node: string,
+  host: DshctlHost,
   args: readonly string[],
   onOutput?: (text: string) => void,
   cancelSignal?: AbortSignal,
 ): Promise<number> {
-  const { argv, options } = buildDshctlCall(node, args);
+  const { argv, options } = buildDshctlCall(host, args);
   const { execa } = await import('execa');
   const child = execa(argv[0]!, argv.slice(1), {
     ...options,

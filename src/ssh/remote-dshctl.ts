@@ -1,5 +1,6 @@
 /** Builds the commands that run dshctl on other nodes, and parses their output. */
 import { realpathSync } from 'node:fs';
+import { STANDALONE_CLUSTER_ID } from '../core/names.ts';
 import { orUndefined } from '../core/result.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 import { remoteProgramCommand } from '../core/text/remote-programs.ts';
@@ -19,28 +20,55 @@ interface DshctlCall {
   readonly options: { readonly cwd: string; readonly env: NodeJS.ProcessEnv };
 }
 
-/** Returns the process that runs `dshctl ARGS` on a node through dsh, unseen in job lists. */
+/** A host on which to run dshctl. */
+export interface DshctlHost {
+  /** The name that precedes the IDs of its jobs. */
+  readonly node: string;
+  /** The ssh destination, if it is a standalone host and not a node. */
+  readonly destination?: string | undefined;
+  /** The remote shell command, if it is not that of the environment. */
+  readonly remoteShell?: string;
+}
+
+/** Returns the process that runs `dshctl ARGS` on a host through dsh, unseen in job lists. */
 export function buildDshctlCall(
-  node: string,
+  { node, destination, remoteShell }: DshctlHost,
   args: readonly string[],
   env = process.env,
 ): DshctlCall {
-  const { home } = readUser();
-  const realHome = orUndefined(() => realpathSync(home)) ?? home;
-  // The node records its detached jobs in its own filesystem, so nothing may be forwarded.
-  const flags = ['--localhost=node', '--node-system', '--node-dir', realHome, '-H', node];
-  const argv = [findNativeProgram('dsh'), ...flags, '--sh', dshctlCommand(node, args, env)];
+  const isStandalone = destination !== undefined;
+  const flags = isStandalone ? ['--no-mount', '-H', destination] : listNodeFlags(node);
+  const command = dshctlCommand(node, args, isStandalone, env);
+  const variables = {
+    DSH_SHOW: 'internal',
+    [TARGET_NODE_VARIABLE]: node,
+    ...(remoteShell && { DSH_RSH: remoteShell }),
+    // It names nodes, of which a standalone host must not learn.
+    ...(isStandalone && { DSH_EXCLUDE: undefined }),
+  };
   // The root directory exists on every node.
   return {
-    argv,
-    options: { cwd: '/', env: { ...env, DSH_SHOW: 'internal', [TARGET_NODE_VARIABLE]: node } },
+    argv: [findNativeProgram('dsh'), ...flags, '--sh', command],
+    options: { cwd: '/', env: { ...env, ...variables } },
   };
 }
 
+function listNodeFlags(node: string): string[] {
+  const { home } = readUser();
+  const realHome = orUndefined(() => realpathSync(home)) ?? home;
+  // The node records its detached jobs in its own filesystem, so nothing may be forwarded.
+  return ['--localhost=node', '--node-system', '--node-dir', realHome, '-H', node];
+}
+
 /** Returns the shell command that runs `dshctl ARGS` on another host. */
-export function dshctlCommand(node: string, args: readonly string[], env = process.env): string {
-  const program = remoteProgramCommand('dshctl', findClusterId(env), node);
-  return [program, ...args.map(quoteForShell)].join(' ');
+export function dshctlCommand(
+  node: string,
+  args: readonly string[],
+  isStandalone = false,
+  env = process.env,
+): string {
+  const clusterId = isStandalone ? STANDALONE_CLUSTER_ID : findClusterId(env);
+  return [remoteProgramCommand('dshctl', clusterId, node), ...args.map(quoteForShell)].join(' ');
 }
 
 /** The limit on a text from another host: enough for a message that ends with a command to copy. */

@@ -30,14 +30,8 @@ export async function listLoginMethods(
   env: NodeJS.ProcessEnv,
   prefersMaster?: boolean,
 ): Promise<readonly [LoginMethod, ...LoginMethod[]]> {
-  const [program = 'ssh', ...options] = shell;
-  const query = (...flags: string[]): Promise<string | undefined> =>
-    readProgramOutput([program, ...options, ...flags, '--', destination], {
-      env,
-      timeout: QUERY_TIMEOUT_MS,
-    });
-  const output = isSsh(shell, destination) ? await query('-G') : undefined;
-  const text = output ?? '';
+  const query = (...flags: string[]) => querySsh(shell, destination, env, ...flags);
+  const text = (await query('-G')) ?? '';
   const hasMaster = /^controlpath /m.test(text) && (await query('-O', 'check')) !== undefined;
 
   const connectTimeoutMs = chooseConnectTimeoutMs(text);
@@ -45,6 +39,19 @@ export async function listLoginMethods(
   const method = (usesMaster: boolean): LoginMethod => ({ connectTimeoutMs, usesMaster, route });
   const isMasterFirst = prefersMaster ?? !/^controlpersist no$/m.test(text);
   return hasMaster ? [method(isMasterFirst), method(!isMasterFirst)] : [method(false)];
+}
+
+/** Returns what ssh prints for some options. Returns undefined if it fails, or for another remote shell. */
+export async function querySsh(
+  shell: readonly string[],
+  destination: string,
+  env: NodeJS.ProcessEnv,
+  ...flags: readonly string[]
+): Promise<string | undefined> {
+  if (!isSsh(shell, destination)) return undefined;
+  const [program = 'ssh', ...options] = shell;
+  const argv = [program, ...options, ...flags, '--', destination];
+  return await readProgramOutput(argv, { env, timeout: QUERY_TIMEOUT_MS });
 }
 
 function chooseConnectTimeoutMs(text: string): number {

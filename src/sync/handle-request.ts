@@ -1,6 +1,4 @@
 /** Finds the project and its workspace, and runs one half of `synchronize.ts` on them. */
-import { realpathSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { isWithin } from '../core/text/path.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
@@ -43,7 +41,7 @@ async function prepare(
 ): Promise<PreparedWorkspace> {
   const { destination, remoteShell, directory } = request;
   const givenNames = request.includedPaths.map((path) => resolveIncluded(root, directory, path));
-  const includes = rememberIncludes(root, givenNames, destination, report);
+  const includes = rememberIncludes(root, givenNames, request, report);
   const includedNames = includes.map(({ name }) => name);
   const known = listKnownDirectories(destination, root);
 
@@ -82,9 +80,7 @@ async function prepare(
 
 function findRoot(directory: string): string {
   process.chdir(directory);
-  const root = findProjectRoot();
-  if (!isWithin(realpathSync(homedir()), root)) return root;
-  throw new Error(`--sync would copy all of ${root}; change to a project, or run git init in it`);
+  return findProjectRoot();
 }
 
 function listKnownDirectories(destination: string, root: string): string[] {

@@ -1,6 +1,6 @@
 /** Decides which paths stay included in a project's commands. This file touches no filesystem. */
 import { isWithin } from '../core/text/path.ts';
-import type { Include } from './project-record.ts';
+import type { Include, ProjectRecord } from './project-record.ts';
 
 /** The status of a path in the project. `link` also covers a path that leads through one. */
 export type PathStatus = 'present' | 'missing' | 'link';
@@ -46,6 +46,23 @@ export function planIncludes(
     dropped: remembered
       .filter((include) => isLost(include) && !isSuperseded(include))
       .map(({ name }) => ({ name, status: getStatus(name) })),
+  };
+}
+
+/** Grants a command's paths to an untrusted host, and finds the included ones that it still lacks. */
+export function planGrants(
+  remembered: ProjectRecord['grants'],
+  { includes }: IncludePlan,
+  givenNames: readonly string[],
+  identity: string,
+): { readonly grants: ProjectRecord['grants']; readonly ungrantedNames: readonly string[] } {
+  const earlier = remembered.filter((each) => each.identity === identity).map(({ name }) => name);
+  const added = [...new Set(givenNames)].filter((name) => !isIncluded(earlier, name));
+  return {
+    grants: [...remembered, ...added.map((name) => ({ name, identity }))],
+    ungrantedNames: includes
+      .map(({ name }) => name)
+      .filter((name) => !isIncluded([...earlier, ...added], name)),
   };
 }
 

@@ -1,12 +1,13 @@
 /** Resolves the paths of `--include`, and remembers them for the project's later commands. */
 import { join, relative, resolve } from 'node:path';
+import { formatNames } from '../core/text/name-list.ts';
 import { quoteIfNeeded } from '../core/text/shell-command.ts';
 import { randomName } from '../os/random-name.ts';
 import { isForbiddenName } from '../project/fetchable.ts';
 import { findRealPath, isBytecode, listAncestors, readEntry } from '../project/listing.ts';
-import { listDropped, type PathStatus, planIncludes } from './include-plan.ts';
+import { listDropped, type PathStatus, planGrants, planIncludes } from './include-plan.ts';
 import { type Include, readProjectRecord, updateProjectRecord } from './project-record.ts';
-import type { Reporter } from './protocol.ts';
+import type { Reporter, SyncRequest } from './protocol.ts';
 
 /**
  * Returns the name in the project of a path of `--include`, which need not exist.
@@ -46,18 +47,28 @@ export function readPathStatus(root: string, name: string): PathStatus {
   return 'present';
 }
 
-/** Adds a command's paths to the remembered ones, reports what changes, and returns all of them. */
+/**
+ * Adds a command's paths to the remembered ones, reports what changes, and returns all of them.
+ *
+ * @throws If the node is untrusted, and would get a path that no command has named for it.
+ */
 export function rememberIncludes(
   root: string,
   givenNames: readonly string[],
-  destination: string,
+  request: Pick<SyncRequest, 'destination' | 'directory' | 'untrustedIdentity'>,
   report: Reporter,
 ): readonly Include[] {
+  const { destination, untrustedIdentity: identity } = request;
   const getStatus = (name: string): PathStatus => readPathStatus(root, name);
   const plan = updateProjectRecord(root, (record) => {
     const origin = { id: randomName(8), destination };
     const planned = planIncludes(record.includes, givenNames, getStatus, origin);
-    return { ...planned, droppedNames: listDropped(record.droppedNames, planned, getStatus) };
+    const droppedNames = listDropped(record.droppedNames, planned, getStatus);
+    if (identity === undefined) return { ...planned, droppedNames };
+
+    const { grants, ungrantedNames } = planGrants(record.grants, planned, givenNames, identity);
+    if (ungrantedNames.length > 0) throw explainUngranted(root, ungrantedNames, request);
+    return { ...planned, droppedNames, grants };
   });
   for (const { name, status } of plan.dropped) {
     const reason =
@@ -75,6 +86,18 @@ export function rememberIncludes(
     );
   }
   return plan.includes;
+}
+
+function explainUngranted(
+  root: string,
+  names: readonly string[],
+  { directory }: Pick<SyncRequest, 'directory'>,
+): Error {
+  const paths = names.map((name) => quoteIfNeeded(relative(directory, join(root, name)) || '.'));
+  const options = paths.map((path) => `--include ${path}`).join(' ');
+  return new Error(
+    `this host is not trusted, and the project includes ${formatNames(names)} for others; to copy that there too, add ${options}; to stop including it, run: dshctl uninclude ${paths.join(' ')}`,
+  );
 }
 
 /**

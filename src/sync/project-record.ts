@@ -5,6 +5,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import * as v from 'valibot';
 import type { Infer } from '../core/schema.ts';
+import { isWithin } from '../core/text/path.ts';
 import { defineRecordFormat } from '../installation/record-format.ts';
 import { withLock } from '../os/blocking-calls.ts';
 import { listIfExists } from '../os/read-files.ts';
@@ -44,7 +45,7 @@ const lateEditSchema = v.object({
   resultsMs: v.number(),
 });
 
-const recordSchema = v.object({
+const firstSchema = v.object({
   root: v.string(),
   includes: v.array(includeSchema),
   /** The paths that stopped being included when they disappeared, and are still missing. */
@@ -54,11 +55,22 @@ const recordSchema = v.object({
   lateEdits: v.array(lateEditSchema),
 });
 
+const recordSchema = v.object({
+  ...firstSchema.entries,
+  /** The paths that `--include` has named for an untrusted host, with that host's identity. */
+  grants: v.array(v.object({ name: v.string(), identity: v.string() })),
+});
+
+const withoutGrants = v.pipe(
+  firstSchema,
+  v.transform((record) => ({ ...record, grants: [] })),
+);
+
 /** The format of `projects/KEY`. */
 export const projectFormat = defineRecordFormat<ProjectRecord>({
-  format: 1,
+  format: 2,
   schema: recordSchema,
-  migrations: { 0: recordSchema },
+  migrations: { 0: withoutGrants, 1: withoutGrants },
   advise: () => "delete it, and pass that project's --include options again",
 });
 
@@ -73,8 +85,13 @@ export function updateProjectRecord<Change extends Partial<ProjectRecord>>(
   return withLock(directory, () => {
     const before = readProjectRecord(root);
     const result = change(before);
-    const { includes, droppedNames, conflicts, lateEdits } = { ...before, ...result };
-    const lists = { includes, droppedNames, conflicts, lateEdits };
+    const after = { ...before, ...result };
+    const { includes, droppedNames, conflicts, lateEdits } = after;
+    // A path that is included anew must be granted anew.
+    const grants = after.grants.filter((grant) =>
+      includes.some(({ name }) => name === '.' || isWithin(grant.name, name)),
+    );
+    const lists = { includes, droppedNames, conflicts, lateEdits, grants };
     if (Object.values(lists).every(({ length }) => length === 0)) rmSync(path, { force: true });
     else projectFormat.write(path, { root, ...lists });
     return result;
@@ -90,6 +107,7 @@ export function readProjectRecord(root: string): ProjectRecord {
       droppedNames: [],
       conflicts: [],
       lateEdits: [],
+      grants: [],
     }
   );
 }

@@ -5,6 +5,8 @@ export interface SyncRequest {
   readonly node: string;
   readonly destination: string;
   readonly remoteShell: readonly string[];
+  /** The node's identity (`ssh/host-identity.ts`), unless it is trusted. */
+  readonly untrustedIdentity?: string | undefined;
   /** The environment of a client that reaches the node through the same agent. */
   readonly clientEnvironment: NodeJS.ProcessEnv;
   readonly leaseMs: number;

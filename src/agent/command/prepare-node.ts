@@ -15,14 +15,14 @@ import type { FilesystemSharing } from '../filesystem/mounts/shared-filesystems.
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { planInputFile } from '../filesystem/input-file.ts';
 import { checkCommandPaths, checkDescriptors } from '../filesystem/local-only.ts';
+import { accessHost, type HostAccess } from './host-trust.ts';
 import type { Invocation } from './invocation.ts';
 import { planNodeLogin, refreshNodeLogin } from './node-login.ts';
 import { prepareSyncedFiles } from './synced-files.ts';
 
 /** A node that is ready to receive START. */
-export interface PreparedNode {
+export interface PreparedNode extends HostAccess {
   readonly placement: RunnerPlacement;
-  readonly channel: Channel;
   readonly files: CommandFiles;
   /**
    * Which filesystems the node shares. Absent for the local node, and with --no-mount or --sync.
@@ -47,23 +47,24 @@ export async function prepareNode(
   placement: RunnerPlacement,
   mayReinstall = true,
 ): Promise<PreparedNode | StartFailure> {
-  const { request, services } = invocation;
+  const { request } = invocation;
   const refusal = checkDescriptors(request, invocation.notifier);
   if (refusal !== undefined) return { kind: 'files-unavailable', reason: refusal };
 
-  const channel = await services.channels
-    .open(createTarget(invocation, placement), request.only.length === 1)
-    .catch(returnError);
-  if (channel instanceof Error) {
-    const hint = placement.suggestion ? ` (did you mean ${placement.suggestion}?)` : '';
-    return { kind: 'unreachable', reason: `${channel.message}${hint}` };
-  }
+  const access = await accessHost(
+    invocation,
+    placement,
+    createTarget(invocation, placement),
+    (target) => openChannel(invocation, placement, target),
+  );
+  if ('reason' in access) return access;
 
+  const { channel } = access;
   if (placement.isLocal) {
     const launchParameters = planInputFile(request, () => true);
     return { placement, channel, files: { launchParameters } };
   }
-  if (request.skipsMount) return prepareWithoutMount(invocation, placement, channel);
+  if (request.skipsMount) return prepareWithoutMount(invocation, placement, access);
 
   const result = await prepareRemoteNode(invocation, { placement, channel });
   if (mayReinstall && 'reason' in result && result.isNotInstalled) {
@@ -74,21 +75,34 @@ export async function prepareNode(
   return result;
 }
 
+async function openChannel(
+  { request, services }: Invocation,
+  { suggestion }: RunnerPlacement,
+  target: SshTarget,
+): Promise<Channel | StartFailure> {
+  const isOnlyChoice = request.only.length === 1;
+  const channel = await services.channels.open(target, isOnlyChoice).catch(returnError);
+  if (!(channel instanceof Error)) return channel;
+  const hint = suggestion ? ` (did you mean ${suggestion}?)` : '';
+  return { kind: 'unreachable', reason: `${channel.message}${hint}` };
+}
+
 async function prepareWithoutMount(
   invocation: Invocation,
   placement: RunnerPlacement,
-  channel: Channel,
+  access: HostAccess,
 ): Promise<PreparedNode | StartFailure> {
   const { request, notifier } = invocation;
+  const { channel } = access;
   const { node } = placement;
   const refresh = request.syncsProject ? refreshNodeLogin(channel) : Promise.resolve();
   const login = await refresh.then(() => planNodeLogin(node, channel, notifier)).catch(returnError);
   if (login instanceof Error) return { kind: 'unreachable', reason: login.message };
   const launchParameters = { ...planInputFile(request, () => false), ...login };
-  if (!request.syncsProject) return { placement, channel, files: { launchParameters } };
+  if (!request.syncsProject) return { ...access, placement, files: { launchParameters } };
 
-  const files = await prepareSyncedFiles({ invocation, node, channel }, launchParameters);
-  return 'reason' in files ? files : { placement, channel, files };
+  const files = await prepareSyncedFiles({ ...access, invocation, node }, launchParameters);
+  return 'reason' in files ? files : { ...access, placement, files };
 }
 
 /**

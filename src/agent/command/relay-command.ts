@@ -12,6 +12,7 @@ import type { JobRequest } from '../request.ts';
 import type { RemoteJob } from '../transport/channel-jobs.ts';
 import { getLeaseMs } from '../transport/leases.ts';
 import { scheduleGpuNotice } from './gpu-visibility.ts';
+import { omitCredentials } from './host-trust.ts';
 import type { Invocation } from './invocation.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import type { PreparedNode } from './prepare-node.ts';
@@ -89,10 +90,12 @@ export function relayCommand(
   });
 }
 
-function encodeStart(request: JobRequest, { placement, files, gpus }: ReadyNode): Uint8Array {
+function encodeStart(request: JobRequest, prepared: ReadyNode): Uint8Array {
+  const { placement, files, gpus, untrustedIdentity } = prepared;
   const { nice, isLocal, resourceLock } = placement;
   const { environmentOverrides = [] } = files.launchParameters;
-  const command = files.adaptCommand?.(request.command) ?? request.command;
+  const granted = untrustedIdentity ? omitCredentials(request.command) : request.command;
+  const command = files.adaptCommand?.(granted) ?? granted;
   return appendLaunchParameters(omitVariables(command, gpus.omittedNames), {
     resourceLock,
     minNice: isLocal ? 0 : nice,

@@ -16,18 +16,17 @@ import { markUnfetched } from '../../sync/unfetched.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { findCommandRules } from '../filesystem/session/command-rules.ts';
 import { logIfBug } from '../log.ts';
-import type { Channel } from '../transport/channel.ts';
 import { getLeaseMs } from '../transport/leases.ts';
+import type { HostAccess } from './host-trust.ts';
 import type { Invocation } from './invocation.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import { home } from './prepare-files.ts';
 import { runSyncRequest } from './sync-process.ts';
 
 /** A command, and the node that it has been placed on. */
-interface SyncTarget {
+interface SyncTarget extends HostAccess {
   readonly invocation: Invocation;
   readonly node: string;
-  readonly channel: Channel;
 }
 
 interface Sync extends SyncTarget {
@@ -187,7 +186,7 @@ async function copy(
 }
 
 async function buildRequest(
-  { invocation, node, channel }: SyncTarget,
+  { invocation, node, channel, untrustedIdentity }: SyncTarget,
   prepared: PreparedWorkspace | undefined,
 ): Promise<SyncRequest> {
   const { request, services } = invocation;
@@ -199,6 +198,7 @@ async function buildRequest(
     node,
     destination: channel.destination,
     remoteShell,
+    untrustedIdentity,
     clientEnvironment: { ...request.environment, HOME, DSH_AGENT: services.socketPath },
     leaseMs: getLeaseMs(request),
     directory,

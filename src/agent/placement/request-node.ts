@@ -269,7 +269,7 @@ function toPlacement(request: JobRequest, reply: PlacedReply): ChosenNode {
     ...(isolation && { notice: `${isolation}; running locally (see dshctl status)` }),
   };
   if (isLocal && !gpus) return { kind: 'client', ...chosen };
-  return { kind: 'runner', destination, rttMs, gpus, nice, isLocal, ...chosen };
+  return { kind: 'runner', destination, membership: 'live', rttMs, gpus, nice, isLocal, ...chosen };
 }
 
 /** Returns the explanation for `-vv`. If the daemon has none, the command runs without it. */

@@ -7,7 +7,11 @@ import { suggestSshUrl } from '../../core/text/ssh-errors.ts';
 import { downStates, type NodeStatus } from '../../core/wire/node-status.ts';
 import { findMembership } from '../../installation/membership.ts';
 import type { JobRequest } from '../request.ts';
-import type { ChosenNode, PlacementResult } from '../../core/command/placement.ts';
+import {
+  type ChosenNode,
+  findMembershipOf,
+  type PlacementResult,
+} from '../../core/command/placement.ts';
 
 /**
  * Places a command when the local daemon is not running. Without `-H`, the command runs locally,
@@ -53,9 +57,13 @@ export function placeOnNamedHost(
   const members = new Map(nodes.map((node) => [node.name, node]));
   const outsiders = only.filter((name) => !members.has(name));
   if (outsiders.length > 0 && (needsQueue(request) || outsiders.length < only.length)) {
-    const feature = needsQueue(request) ? 'to queue for it' : 'to compare it with nodes';
     const host = suggestSshUrl(outsiders[0]!) ?? outsiders[0];
-    return { kind: 'refused', reason: `${reason} (${feature}, run dshctl up ${host})` };
+    // A node is trusted, so this advice must not be followed for a rented host.
+    const join = `if it is your own machine, run dshctl up ${host}`;
+    const advice = needsQueue(request)
+      ? `to queue for it, use --detach=${host} instead of -H, or ${join}`
+      : `to compare it with nodes, ${join}`;
+    return { kind: 'refused', reason: `${reason} (${advice})` };
   }
 
   const isDirect = (each: string) =>
@@ -71,6 +79,7 @@ export function placeOnNamedHost(
     kind: 'runner',
     ...choose(request, name),
     destination: member?.destination ?? name,
+    membership: findMembershipOf(name, nodes),
     isLocal: false,
     suggestion: member ? undefined : (suggestSshUrl(name) ?? findNearest(name, members.keys())),
   };

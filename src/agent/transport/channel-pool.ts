@@ -12,6 +12,8 @@ import type { TransportContext } from './transport.ts';
 interface Attempt {
   readonly config: string;
   readonly channel: Promise<Channel>;
+  /** The channel, once it is open. */
+  opened?: Channel;
 }
 
 /**
@@ -25,7 +27,8 @@ const PROBE_TIMEOUT_MS = 3000;
 export class ChannelPool {
   readonly #context: TransportContext;
   readonly #idleLeaseMs: number;
-  readonly #readConfig: (target: SshTarget) => Promise<string>;
+  /** Resolves with a text that starts with a target's `ssh -G`, and is usually cached. */
+  readonly readConfig: (target: SshTarget) => Promise<string>;
   readonly #attempts = new Map<string, Attempt>();
   readonly #slowLogins = new EventEmitter().setMaxListeners(0);
   readonly #openChannels = new Set<Channel>();
@@ -46,7 +49,7 @@ export class ChannelPool {
   ) {
     this.#context = { timeoutMs, shutdown: this.#shutdown.signal, records };
     this.#idleLeaseMs = idleLeaseMs;
-    this.#readConfig = createSshConfigCache(onConfigChange);
+    this.readConfig = createSshConfigCache(onConfigChange);
     // Each channel adds a listener, and there is no limit on the number of channels.
     setMaxListeners(0, this.#shutdown.signal);
   }
@@ -59,8 +62,7 @@ export class ChannelPool {
    *   that is reconnecting, and for a slow login.
    */
   open(target: SshTarget, isOnlyChoice: boolean): Promise<Channel> {
-    const { remoteShell, destination, environment } = target;
-    const key = JSON.stringify([remoteShell, destination, environment['DSH_EXEC']]);
+    const key = getKey(target);
     const onSlowLogin = (error: Error): void => {
       this.#slowLogins.emit(key, error);
     };
@@ -70,6 +72,12 @@ export class ChannelPool {
       const opening = this.#openUsable(key, { ...target, onSlowLogin }, isOnlyChoice);
       opening.finally(() => this.#slowLogins.off(key, reject)).then(resolve, reject);
     });
+  }
+
+  /** Returns the open channel that `open` would try first, given the result of `readConfig`. */
+  find(target: SshTarget, config: string): Channel | undefined {
+    const attempt = this.#attempts.get(getKey(target));
+    return attempt?.config === config && !attempt.opened?.isClosed() ? attempt.opened : undefined;
   }
 
   /** Returns the number of open channels, and the total number of jobs running on them. */
@@ -101,7 +109,7 @@ export class ChannelPool {
 
   async #openUsable(key: string, target: SshTarget, isOnlyChoice: boolean): Promise<Channel> {
     const previous = this.#attempts.get(key);
-    const attempt = this.#getOrStartAttempt(key, target, await this.#readConfig(target));
+    const attempt = this.#getOrStartAttempt(key, target, await this.readConfig(target));
     const channel = await attempt.channel;
     channel.updateTarget(target);
 
@@ -119,9 +127,13 @@ export class ChannelPool {
     if (previous?.config === config) return previous;
     previous?.channel.then((channel) => channel.retire()).catch(() => {});
 
-    const attempt = { config, channel: openChannel(target, this.#context, this.#idleLeaseMs) };
+    const attempt: Attempt = {
+      config,
+      channel: openChannel(target, this.#context, this.#idleLeaseMs),
+    };
     this.#attempts.set(key, attempt);
     const whenClosed = attempt.channel.then(async (channel) => {
+      attempt.opened = channel;
       this.#openChannels.add(channel);
       await channel.closed;
       this.#openChannels.delete(channel);
@@ -134,6 +146,10 @@ export class ChannelPool {
   #evict(key: string, attempt: Attempt): void {
     if (this.#attempts.get(key) === attempt) this.#attempts.delete(key);
   }
+}
+
+function getKey({ remoteShell, destination, environment, withholdsAgent }: SshTarget): string {
+  return JSON.stringify([remoteShell, destination, environment['DSH_EXEC'], withholdsAgent]);
 }
 
 /**

@@ -33,6 +33,8 @@ export interface Connection {
   /** Makes new commands use another connection. This one closes some time after its last lease. */
   retire(): void;
   isRetired(): boolean;
+  /** Makes the connection close with its last lease, unless another command follows at once. */
+  stopWhenIdle(): void;
 }
 
 /** The functions that only the connection's channel calls. */
@@ -104,6 +106,7 @@ export function monitorConnection(
     hasLeases: () => !leases.isEmpty(),
     retire: dormancy.retire,
     isRetired: dormancy.isRetired,
+    stopWhenIdle: dormancy.stopWhenIdle,
     recordFrame(frame) {
       heartbeat.recordFrame(frame.type);
       outages.recordFrame();

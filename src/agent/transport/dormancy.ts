@@ -19,6 +19,8 @@ export interface Dormancy {
   /** Makes the transport stop when it would become dormant. */
   retire(): void;
   isRetired(): boolean;
+  /** Makes the transport stop as soon as it is idle. Call it for each command. */
+  stopWhenIdle(): void;
   /** Records that a command uses the connection. */
   recordUse(): void;
   /**
@@ -31,6 +33,8 @@ export interface Dormancy {
 /** The lease that outlasts the pauses between dormant heartbeats. The idle lease extends it. */
 export const DORMANT_LEASE_MS = 3 * DORMANT_HEARTBEAT_MS;
 const DORMANT_AFTER_INTERVALS = 30 * TIME_SCALE;
+/** The idle intervals that `stopWhenIdle` allows, so that the steps of one command share a login. */
+const STOP_AFTER_INTERVALS = 3;
 /** How long the old ssh may be silent before a new login competes with it. */
 const LOGIN_DELAY_MS = 1000;
 
@@ -45,7 +49,7 @@ export function createDormancy(
   idleLeaseMs: number,
 ): Dormancy {
   let idleIntervals = 0;
-  let isRetired = false;
+  const ending = { isRetired: false, stopsWhenIdle: false };
   let waking: Promise<boolean> | undefined;
   const isExpired = (): boolean => heartbeat.getElapsedMs() > Math.max(idleLeaseMs, SHORT_LEASE_MS);
 
@@ -55,15 +59,21 @@ export function createDormancy(
       idleIntervals += 1;
       if (isExpired()) {
         transport.stop('the connection was lost');
+      } else if (ending.stopsWhenIdle && idleIntervals >= STOP_AFTER_INTERVALS) {
+        transport.stop('its last command has ended');
       } else if (idleIntervals >= DORMANT_AFTER_INTERVALS) {
-        if (isRetired) transport.stop('new commands use another connection');
+        if (ending.isRetired) transport.stop('new commands use another connection');
         else heartbeat.slowDown();
       }
     },
     retire() {
-      isRetired = true;
+      ending.isRetired = true;
     },
-    isRetired: () => isRetired,
+    isRetired: () => ending.isRetired,
+    stopWhenIdle() {
+      ending.stopsWhenIdle = true;
+      idleIntervals = 0;
+    },
     recordUse() {
       if (idleIntervals >= DORMANT_AFTER_INTERVALS) void heartbeat.renew();
       idleIntervals = 0;

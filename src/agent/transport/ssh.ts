@@ -16,6 +16,8 @@ export interface SshTarget {
    * The remote shell's environment. DSH_EXEC overrides the command that starts dshexec on the node.
    */
   readonly environment: NodeJS.ProcessEnv;
+  /** Whether ssh must not forward the user's ssh agent, whatever its configuration says. */
+  readonly withholdsAgent?: true;
   /** Whether the host's own installation of dsh has turned out to be incompatible. */
   readonly hasIncompatibleDsh?: boolean;
   /** How the first login of a transport went, and the ID of the host that it reached. */
@@ -35,14 +37,15 @@ export interface SshTarget {
  *   daemons, so they are untrusted.
  */
 export function sshArgv(
-  { destination, remoteShell }: SshTarget,
+  { destination, remoteShell, withholdsAgent }: SshTarget,
   command: string,
   method?: LoginMethod,
 ): [string, ...string[]] {
   if (destination === '' || destination.startsWith('-')) {
     throw new Error(`'${destination}': expected a host that does not begin with '-'`);
   }
-  return remoteArgv(remoteShell, destination, command, { ...method, outlastsOutages: true });
+  const shell = withholdsAgent ? [...remoteShell, '-a'] : remoteShell;
+  return remoteArgv(shell, destination, command, { ...method, outlastsOutages: true });
 }
 
 /**

@@ -59,7 +59,7 @@ function addPlacementOptions(dsh: Command): void {
       '-H, --host <NODE,...>',
       `use only these nodes, or any ssh destination
 
-A host that is not in the cluster needs no setup, because dsh installs its programs there on first use. Several such hosts are tried in order. They cannot be combined with nodes, \`--wait\` or a GPU request.`,
+A host that is not in the cluster gets your files only after \`dshctl trust\`. Without that, use \`--sync\` or \`--no-mount\`, and the host gets no credentials. dsh installs its programs there on first use. Several such hosts are tried in order. They cannot be combined with nodes, \`--wait\` or a GPU request.`,
     )
     .option(
       '-x, --exclude <NODE,...>',
@@ -162,13 +162,13 @@ function addDetachOptions(dsh: Command): void {
 
 The job has no standard input and no terminal, and continues after you log out. If input is redirected to dsh, it stays unread, and dsh says so unless you pass \`-n\`. Pass its ID, such as \`41\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, a running job pauses at its next file access while the local node is suspended, and is lost if that node is shut down; a pending job survives a reboot.
 
-With NODE, dsh copies the project and the active conda environment or virtualenv to NODE, and the job needs nothing more from the local node. It runs on NODE and the other nodes that NODE can reach, with NODE's system software and login environment. \`dshctl fetch\` copies the results to \`dsh-results\` in the project. With \`--after\`, the job runs in the snapshot of the job that it waits for.`,
+With NODE, dsh copies the project and the active conda environment or virtualenv to NODE, and the job needs nothing more from the local node. It runs on NODE and the other nodes that NODE can reach, with NODE's system software and login environment. NODE may also be any other ssh destination, which then queues and runs the job itself. \`dshctl fetch\` copies the results to \`dsh-results\` in the project. With \`--after\`, the job runs in the snapshot of the job that it waits for.`,
     )
     .option(
       '--include <PATH>',
       `with NODE or --sync, copy PATH although git ignores it; may be repeated, and --sync remembers it
 
-With \`--sync\`, PATH stays included in the project's later commands, on every node, until you delete it or run \`dshctl uninclude\`. It must not lead through a symbolic link.`,
+With \`--sync\`, PATH stays included in the project's later commands, on every node, until you delete it or run \`dshctl uninclude\`. An untrusted host gets it only after you have named it for that host. It must not lead through a symbolic link.`,
     )
     .option(
       '--name <NAME>',

@@ -163,10 +163,15 @@ If the default directory is not writable, dshd uses the directory of its socket.
 /**
  * Adds the options that the help omits. dshd.service runs `--probe-mount` outside the daemon's
  * sandbox, and passes the output through `--mount-probe-file`. Tests simulate a node's load with
- * `--path.procfs`.
+ * `--path.procfs`. With `--standalone`, dshd has no key, no peers and no TCP ports.
  */
 function addHiddenOptions<Options extends OptionValues>(dshd: Command<[], Options>) {
   return dshd
+    .addOption(
+      new Option('--standalone')
+        .implies({ listen: '127.0.0.1', udpPort: 0, httpPort: 0 })
+        .hideHelp(),
+    )
     .addOption(new Option('--probe-mount').hideHelp())
     .addOption(new Option('--mount-probe-file <FILE>').argParser(absolutePath).hideHelp())
     .addOption(

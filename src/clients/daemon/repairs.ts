@@ -10,6 +10,7 @@ import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import { connectDaemon, type DaemonLink, daemonSocketPaths } from './control-client.ts';
+import { locateStandaloneSocket, startStandaloneDaemon } from './standalone.ts';
 import { installationRoot } from '../../installation/installation.ts';
 import {
   findMembership,
@@ -49,6 +50,11 @@ export async function connectOrStartDaemon(
   if (link?.path === paths[0]) return link;
   // A daemon that started during a shutdown would miss SIGTERM, and delay it.
   if (shutdown.isRequested) return link;
+
+  if (paths[0] === locateStandaloneSocket()) {
+    await startStandaloneDaemon(environment).catch(() => {});
+    return connectDaemon(paths, environment);
+  }
 
   const membership = findRepairableCluster(environment);
   if (!membership) return link;

@@ -4,7 +4,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Job } from '../../core/detached/job.ts';
 import { parseJson } from '../../core/schema.ts';
 import { decodeResponse, type JobServiceRequest } from '../../core/wire/job-service.ts';
-import { hasJobFile, jobFiles, startJobService } from './job-service-startup.ts';
+import {
+  hasJobFile,
+  jobFiles,
+  startJobService,
+  stopOutdatedService,
+} from './job-service-startup.ts';
 import { createLineSplitter } from '../../os/streams/line-splitter.ts';
 import { privatePaths } from '../../installation/private-directory.ts';
 import {
@@ -22,6 +27,7 @@ interface Responses {
   acknowledge: null;
   follow: null;
   unfollow: null;
+  erase: null;
   output: null;
   describe: { readonly job: Job; readonly script: string };
 }
@@ -54,6 +60,8 @@ export async function callJobService<Op extends keyof Responses>(
   const addsJob = request.op === 'submit' || request.op === 'follow';
   if (!socketPath && !addsJob && !hasJobFile('database')) return [] as never;
 
+  // For a submission, the service makes way by itself.
+  if (request.op === 'follow' || request.op === 'erase') await stopOutdatedService();
   const line = encodeRequest(request, socketPath);
   for (let count = 0; count < REQUESTS_MAX || request.op === 'wait'; count += 1) {
     const responseLine = await deliver(line, { socketPath, signal });

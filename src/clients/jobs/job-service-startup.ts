@@ -1,8 +1,11 @@
 /** Finds and starts the job service. The agent loads this file, so it must not import the protocol. */
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
+import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { SERVICE_STARTER_NAME } from '../../core/names.ts';
+import { readInstallationTimeMs } from '../../installation/installation.ts';
+import { readPeerPid } from '../../os/sockets/unix-sockets.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import {
@@ -55,5 +58,29 @@ export async function resumeJobService(file: 'socket' | 'database' = 'socket'): 
     if (hasJobFile(file)) await startJobService();
   } catch {
     // The next command that needs the service reports the problem.
+  }
+}
+
+/**
+ * Stops a service that has run since before this installation, and may misread its requests. The
+ * jobs continue, and the next request starts a new service.
+ */
+export async function stopOutdatedService(): Promise<void> {
+  if (!hasJobFile('socket')) return;
+  const path = `${privatePaths.jobs()}/${jobFiles.socket}`;
+  const startedMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Infinity;
+  if (!(startedMs < readInstallationTimeMs())) return;
+
+  const socket = connect(path);
+  try {
+    await once(socket, 'connect');
+    const pid = readPeerPid(socket);
+    if (pid === undefined) return;
+    process.kill(pid);
+    await once(socket.resume(), 'close');
+  } catch {
+    // The service is gone already.
+  } finally {
+    socket.destroy();
   }
 }

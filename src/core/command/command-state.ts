@@ -105,8 +105,9 @@ export interface StartFailure {
    * - `files-unavailable`: the node cannot access the caller's files.
    * - `rejected`: another job has locked the CPUs, memory or GPUs without the daemon's knowledge, or
    *   the command arrived too late.
+   * - `untrusted`: the host may not have the caller's files. No fallback hides that mistake.
    */
-  readonly kind: 'unreachable' | 'files-unavailable' | 'rejected';
+  readonly kind: 'unreachable' | 'files-unavailable' | 'rejected' | 'untrusted';
   readonly reason: string;
   /** Set if no other node may be tried, because the cause is on the caller's side. */
   readonly isFinal?: boolean;

@@ -1,5 +1,6 @@
 /** Describes where a command is to run. */
 import type { Gpu, GrantedGpu } from '../gpus.ts';
+import { downStates, type NodeStatus } from '../wire/node-status.ts';
 
 /** The result of a placement request. */
 export type PlacementResult = ChosenNode | Refusal;
@@ -31,11 +32,27 @@ interface NodeChoice {
   readonly nodesToWarm?: readonly string[] | undefined;
 }
 
+/**
+ * Whether a host is a node of the cluster. The daemon hears from a `live` node, and only lists a
+ * `silent` one. Without a daemon, it is `unknown`.
+ */
+export type Membership = 'live' | 'silent' | 'none' | 'unknown';
+
+/** Returns the membership of a host that the user has named, by its name or its destination. */
+export function findMembershipOf(name: string, nodes: readonly NodeStatus[]): Membership {
+  if (nodes.length === 0) return 'unknown';
+  const node =
+    nodes.find((each) => each.name === name) ?? nodes.find((each) => each.destination === name);
+  if (!node) return 'none';
+  return downStates.has(node.state) ? 'silent' : 'live';
+}
+
 /** A placement in which a runner starts the command. */
 export interface RunnerPlacement extends NodeChoice {
   readonly kind: 'runner';
   /** The node's name or address, as the remote shell expects it. */
   readonly destination: string;
+  readonly membership: Membership;
   /** The round-trip time to a remote node, as the daemon has measured it. */
   readonly rttMs?: number | undefined;
   /** What the user may have meant, if the named host is not in the cluster. */

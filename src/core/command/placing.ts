@@ -102,8 +102,13 @@ function start(transition: Transition, attempt: AttemptState): Phase {
   } else if (history.hasStarted) {
     // The client cannot run the command itself, because it has begun to relay streams, and may
     // have sent input that must be replayed.
-    const runner = { ...placement, kind: 'runner', isLocal: true, destination: node } as const;
-    return start(transition, { ...attempt, placement: runner });
+    const runner = {
+      kind: 'runner',
+      isLocal: true,
+      destination: node,
+      membership: 'live',
+    } as const;
+    return start(transition, { ...attempt, placement: { ...placement, ...runner } });
   } else if (lock === undefined) {
     return runInClient(transition, node);
   } else {

@@ -24,6 +24,13 @@ export function stepStarting(transition: Transition, phase: Starting, event: Com
   return handleFailedStart(transition, attempt, { kind: 'rejected', reason });
 }
 
+const failureReasonsByKind = {
+  unreachable: 'no-node',
+  rejected: 'no-node',
+  'files-unavailable': 'no-directory',
+  untrusted: 'bad-request',
+} as const;
+
 /** Releases the attempt's node, and places the command again if that is possible. */
 export function handleFailedStart(
   transition: Transition,
@@ -36,8 +43,7 @@ export function handleFailedStart(
   history.failedStarts += 1;
 
   const message = `${node}: ${reason}`;
-  const code = kind === 'files-unavailable' ? 'no-directory' : 'no-node';
-  const notStarted = { type: 'failed', reason: code, message } as const;
+  const notStarted = { type: 'failed', reason: failureReasonsByKind[kind], message } as const;
   // If an earlier attempt was lost, the outcome stays unknown.
   const failure = history.failure?.type === 'lost' ? history.failure : notStarted;
   // Input or a signal that was sent to this attempt would never reach the next one.

@@ -5,7 +5,7 @@
  * programs. The search is therefore explicit. It runs in sh, because the login shell may be csh or
  * fish, and is one line without single quotes, backslashes or exclamation marks for the same reason.
  */
-import { DAEMON_SOCKET_NAME } from '../names.ts';
+import { DAEMON_SOCKET_NAME, STANDALONE_CLUSTER_ID } from '../names.ts';
 import { PRIVATE_DIRECTORY_FUNCTION } from './private-directory-shell.ts';
 
 /**
@@ -16,11 +16,15 @@ import { PRIVATE_DIRECTORY_FUNCTION } from './private-directory-shell.ts';
  */
 export function remoteProgramCommand(name: string, clusterId?: string, node = ''): string {
   const operand = /^[\w.-]+$/.test(node) ? node : 'NODE';
+  const advice =
+    clusterId === STANDALONE_CLUSTER_ID
+      ? 'that host has lost dsh, and perhaps its job list; dshctl fetch still gets the results'
+      : `${name} is not installed on that node: run dshctl up ${operand}`;
   return joinScript([
     ...selectCluster(clusterId),
     `${FOR_EACH_PREFIX}; [ -e "$private/bin/${name}" ] && exec "$private/bin/${name}" "$@"; done`,
     execFromPath(name),
-    `echo "${name} is not installed on that node: run dshctl up ${operand}" >&2; exit 127`,
+    `echo "${advice}" >&2; exit 127`,
   ]);
 }
 

@@ -222,7 +222,7 @@ export function appendLaunchParameters(
  */
 export function editCommandText(
   command: Uint8Array,
-  edit: (text: Uint8Array, kind: 'arguments' | 'environment') => Uint8Array | undefined,
+  edit: (text: Uint8Array, kind: (typeof textKinds)[number]) => Uint8Array | undefined,
 ): Uint8Array {
   const view = new DataView(command.buffer, command.byteOffset, command.byteLength);
   const fields: Uint8Array[] = [];
@@ -241,7 +241,7 @@ export function editCommandText(
   );
 }
 
-const textKinds = ['arguments', 'environment'] as const;
+const textKinds = ['arguments', 'environment', 'environmentOverrides'] as const;
 
 /**
  * Returns the leading arguments of an encoded command for display, stopping once their total length

@@ -102,6 +102,8 @@ const launchSchema = v.object({
   /** The soft and hard value of each resource limit, in the kernel's order; -1 means unlimited. */
   limits: v.array(v.tuple([v.number(), v.number()])),
   script: v.optional(v.string()),
+  /** Whether the environment has been erased, so that the job cannot run again. */
+  isErased: v.optional(v.boolean()),
 });
 
 /** Validates the fields that all requests have. */
@@ -145,6 +147,10 @@ export const requestSchema = v.variant('op', [
   v.object({
     op: v.literal('follow'),
     node: v.string(),
+    /** The ssh destination of a standalone host, which no daemon knows. */
+    destination: v.optional(v.string()),
+    /** What that destination has led to at the submission (`src/ssh/host-identity.ts`). */
+    identity: v.optional(v.string()),
     id: unsigned,
     ...v.pick(submissionSchema, ['name', 'directory', 'remoteShell']).entries,
     /** When the job was submitted, by the local clock, unlike the time in the node's record. */
@@ -155,6 +161,8 @@ export const requestSchema = v.variant('op', [
   }),
   /** Forgets the unfinished jobs that were handed over to these nodes. */
   v.object({ op: v.literal('unfollow'), nodes: v.array(v.string()) }),
+  /** Erases the environments of these jobs and followed jobs from the disk. */
+  v.object({ op: v.literal('erase'), ids }),
   /** Responds as `list` does, but only when all selected tasks have started or finished. */
   v.object({ op: v.literal('wait'), ids, until: v.picklist(['started', 'finished']) }),
   /**

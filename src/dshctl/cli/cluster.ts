@@ -17,6 +17,8 @@ export function defineUp(program: Command): void {
         'starts dshd. It finishes with the checks of dshctl doctor, and leaves connections to ' +
         'up to 32 nodes open for your first build. You can safely repeat ' +
         'dshctl up, for example after an error.\n\n' +
+        'Nodes are trusted: they get your files, localhost and all your variables. For a rented ' +
+        'host, use dsh --sync or dsh --detach=HOST instead, which need no cluster.\n\n' +
         'Hosts need sshd, sh, FUSE and user namespaces, but no open port other than ssh. If you ' +
         'are root, you get a system-wide cluster, which serves all users and starts at boot. ' +
         'Other users get a single-user cluster, whose daemons dsh restarts after a reboot.\n\n' +
@@ -88,6 +90,39 @@ export function defineDown(program: Command): void {
     });
 }
 
+/** Adds `dshctl trust` to the program. */
+export function defineTrust(program: Command): void {
+  program
+    .command('trust')
+    .hook('preAction', refuseInDemo)
+    .summary('give other hosts your files and credentials')
+    .description(
+      'Trust each HOST as you trust the nodes of your cluster: dsh -H HOST then forwards your ' +
+        'files and localhost, and sends all your variables. Do this only for your own machines. ' +
+        'Without HOST, list the trusted hosts.\n\n' +
+        'Trust belongs to the user, host name, port and proxy that ssh -G reports, so it does not ' +
+        'follow an alias to another machine. With a remote shell other than ssh, it belongs to ' +
+        'that command line and HOST. This command does not log in.',
+    )
+    .argument('[HOST...]', 'ssh destination, such as newton or ann@newton')
+    .option(
+      '--remove',
+      "revoke the trust, and close the host's connections\n\nThis ends the commands that run there, except handed-over jobs.",
+    )
+    .addOption(rshOption())
+    .addHelpText(
+      'after',
+      formatExamples(
+        ['Trust your own server', 'dshctl trust kepler'],
+        ['Stop trusting it', 'dshctl trust --remove kepler'],
+      ),
+    )
+    .action(async (hosts, options) => {
+      const { trust } = await import('../up/trust.ts');
+      process.exitCode = await trust(hosts, options);
+    });
+}
+
 /** Adds `dshctl uninstall` to the program. */
 export function defineUninstall(program: Command): void {
   program
@@ -96,7 +131,7 @@ export function defineUninstall(program: Command): void {
     .summary('remove dsh from all hosts')
     .description(
       'Stop the cluster, and remove everything that dsh has set up: on its nodes, on the hosts ' +
-        'that dsh -H has used, and locally. That includes the cluster file, the key, caches, the ' +
+        'that dsh -H or dsh --detach=HOST has used, and locally. That includes the cluster file, the key, the list of trusted hosts, caches, the environments of handed-over jobs, the ' +
         'local logs of detached jobs, and the programs. Your foreground jobs are killed. The job logs of ' +
         'other hosts, results that you have not fetched, workspaces and the storage of --node-dir stay where they are, even with --force.\n\n' +
         'Hosts that cannot be reached are listed, and the exit status is 1. The local programs ' +

@@ -2,13 +2,23 @@
 import type { Command } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
 
-/** Adds `dshctl fetch`, `dshctl clean` and their hidden remote end to the program. */
+/** Adds `dshctl fetch`, `dshctl clean` and the hidden commands of handovers to the program. */
 export function defineHandover(program: Command): void {
   defineFetch(program);
   defineClean(program);
   program.command('__handover', { hidden: true }).action(async () => {
     const { serve } = await import('../../handover/node/serve.ts');
     await serve();
+  });
+  program
+    .command('__install <DESTINATION> <SHELL...>', { hidden: true })
+    .action(async (destination, shell) => {
+      const { installStandalone } = await import('../up/standalone.ts');
+      await installStandalone(destination, shell);
+    });
+  program.command('__withdraw [ID...]', { hidden: true }).action(async (ids) => {
+    const { withdrawJobs } = await import('../up/standalone.ts');
+    await withdrawJobs(ids);
   });
 }
 
@@ -42,7 +52,7 @@ function defineClean(program: Command): void {
     .command('clean')
     .summary('delete the snapshots of handed-over jobs, a workspace, or storage')
     .description(
-      'Delete the snapshots of finished jobs whose results all have an unchanged local copy. Jobs that are chained with --after share a snapshot, which stays until all of them can be cleaned. ' +
+      'Delete the snapshots of finished jobs whose results all have an unchanged local copy, and erase their stored environments. Jobs that are chained with --after share a snapshot, which stays until all of them can be cleaned. ' +
         'The workspace of dsh --sync for a project DIR, or the storage of dsh --node-dir DIR, is deleted only if you name it as HOST:DIR, and no command is using it. Without arguments, their names are listed.',
     )
     .argument('[JOB...]', 'job name, ID such as kepler:41, or HOST:DIR (default: all jobs)')

@@ -1,4 +1,5 @@
 /** Implements `dshctl jobs`, which lists running or finished jobs. */
+import { hostname } from 'node:os';
 import { describeArrays } from '../../core/jobs/array-progress.ts';
 import { isFinished } from '../../core/jobs/job-state.ts';
 import { formatTable } from '../../core/text/text-table.ts';
@@ -14,6 +15,8 @@ import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { formatForeignJobs } from '../nodes/node-table.ts';
 import { printDiagnostic, printJson, printLines } from '../../cli/output.ts';
 import { detectScreen } from '../screen.ts';
+import { readConfiguredNodes } from '../../installation/membership.ts';
+import { isStandaloneHost } from './followed-jobs.ts';
 import { listClusterJobs, listJobs, withOptionalDaemon } from './list.ts';
 import { finishedColumns, fromColumn, listUnfinishedColumns } from './columns.ts';
 
@@ -52,8 +55,17 @@ function queryJobs(
   });
   if (!all && node === undefined) return withOptionalDaemon(listLocalJobs);
 
-  return withDaemon(async (daemon) => {
-    if (node !== undefined) await findNode(daemon, node);
+  // Without a cluster, the local list has all jobs.
+  const hasCluster = process.env['DSH_SOCKET'] || readConfiguredNodes(process.env);
+  return (hasCluster ? withDaemon : withOptionalDaemon)(async (daemon?: DaemonLink) => {
+    if (!daemon) {
+      const { jobs } = await listLocalJobs();
+      return {
+        jobs: all ? jobs.map((job) => ({ ...job, from: hostname() })) : jobs,
+        isComplete: true,
+      };
+    }
+    if (node !== undefined && !(await isStandaloneHost(node))) await findNode(daemon, node);
     if (!all) return listLocalJobs(daemon);
     if (!finished) await printForeignJobs(daemon, options);
     return listClusterJobs(daemon, shell, remoteFilterArgs(options), history);

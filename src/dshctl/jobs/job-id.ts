@@ -15,7 +15,7 @@ export interface JobId {
  * Captures a user, the node, a user again, and the rest. `ben/newton:41` is a job that ben has handed
  * over, and `newton:ben/41` is the same job in the list of newton.
  */
-const PARTS_PATTERN = /^(?:([^\s/:]+)\/)?(?:([\p{L}\p{N}_.:-]+):)?(?:([^\s/:]+)\/)?(.*)$/u;
+const PARTS_PATTERN = /^(?:([^\s/:]+)\/)?(?:([\p{L}\p{N}_.:@-]+):)?(?:([^\s/:]+)\/)?(.*)$/u;
 /** Matches the `_4` of `my_node:41_4`, but no part of the name of a node or a user. */
 const TASK_SUFFIX_PATTERN = /_[^_:/]*$/;
 const FOREGROUND_ID_PATTERN = /^f\d{1,15}$/;

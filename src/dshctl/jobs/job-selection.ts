@@ -12,6 +12,7 @@ import { formatId, type Job } from '../../core/detached/job.ts';
 import { isForeground } from '../../core/jobs/job-state.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { readUser } from '../../os/user.ts';
+import { isStandaloneHost } from './followed-jobs.ts';
 import { formatJobId, getIdPrefix, type JobId, parseJobId } from './job-id.ts';
 import { queryLocalNodeName } from './submitting-node.ts';
 
@@ -114,9 +115,10 @@ async function listPublishedJobs(): Promise<readonly JobReport[]> {
   return (await tryQueryDaemon((daemon) => daemon.jobs())) ?? [];
 }
 
+/** Returns whether a name is that of a node, or of a standalone host. */
 async function isNode(name: string): Promise<boolean> {
   const nodes = (await tryQueryDaemon((daemon) => daemon.nodes())) ?? [];
-  return nodes.some((node) => node.name === name);
+  return nodes.some((node) => node.name === name) || isStandaloneHost(name);
 }
 
 /**

@@ -60,8 +60,8 @@ async function listFailedJobs(): Promise<JobId[]> {
 }
 
 async function rerunRemote(id: JobId, change: RerunChange): Promise<string[]> {
-  const args = ['rerun', ...optionsByChange[change], formatJobId(id)];
-  const started = await queryJobsOn(id.node!, args, v.object({ id: v.string() }));
+  const args = ['rerun', ...optionsByChange[change]];
+  const started = await queryJobsOn(id, args, v.object({ id: v.string() }));
   // `id` may be a name.
   const number = Number.parseInt(parseJobId(started[0]?.id ?? '')?.job ?? id.job);
   // The service does not poll for a job that it has seen finish.

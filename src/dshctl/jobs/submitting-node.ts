@@ -6,6 +6,7 @@ import { parseRemoteJson, TARGET_NODE_VARIABLE } from '../../ssh/remote-dshctl.t
 import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
 import { ReportedFailure } from '../../cli/exit-status.ts';
 import { runDshctlOn } from '../../ssh/remote-command.ts';
+import { findJobHost } from './followed-jobs.ts';
 import { formatJobId, type JobId } from './job-id.ts';
 
 /**
@@ -25,19 +26,19 @@ export async function runOnSubmittingNodes(
     const status =
       node === localNode
         ? await handleLocal(id)
-        : await runDshctlOn(node, [...args, formatJobId(id)]);
+        : await runDshctlOn(await findJobHost(node, id.job), [...args, formatJobId(id)]);
     firstNonzeroStatus ||= status;
   }
   return firstNonzeroStatus;
 }
 
 /**
- * Runs `dshctl ARGS --json` on a remote node, and returns the `jobs` field of its output.
+ * Runs `dshctl ARGS NODE:JOB --json` on a job's remote node, and returns the `jobs` field of its output.
  *
  * @throws ReportedFailure if the remote dshctl failed. That process has already printed the reason.
  */
 export async function queryJobsOn<Job>(
-  node: string,
+  id: JobId,
   args: readonly string[],
   jobSchema: v.GenericSchema<Job>,
   cancelSignal?: AbortSignal,
@@ -46,14 +47,20 @@ export async function queryJobsOn<Job>(
   const collect = (text: string): void => {
     output += text;
   };
-  const status = await runDshctlOn(node, [...args, '--json'], collect, cancelSignal);
+  const host = await findJobHost(id.node!, id.job);
+  const status = await runDshctlOn(
+    host,
+    [...args, formatJobId(id), '--json'],
+    collect,
+    cancelSignal,
+  );
 
   // A failed command may print an empty list.
   const schema = v.object({ jobs: v.pipe(v.array(jobSchema), v.minLength(status === 0 ? 0 : 1)) });
   const response = validate(schema, parseRemoteJson(output));
   if (response.ok) return response.value.jobs;
   if (status !== 0) throw new ReportedFailure(status);
-  throw new Error(`${node}: invalid response from dshctl ${args[0]}: ${response.reason}`);
+  throw new Error(`${id.node}: invalid response from dshctl ${args[0]}: ${response.reason}`);
 }
 
 /**

@@ -144,7 +144,7 @@ async function waitForJob(
       const remainingMs = Math.max(0, deadlineMs - performance.now());
       const waitMs = Math.min(stepMs, remainingMs);
       const results = isRemote
-        ? await waitRemote(node, formatJobId(id), waitMs, remainingMs)
+        ? await waitRemote(id, waitMs, remainingMs)
         : await waitLocal(id, waitMs);
       if (remainingMs <= stepMs || results.every(({ status }) => status !== null)) return results;
 
@@ -181,18 +181,18 @@ const REMOTE_GRACE_MS = 10_000;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Waits for `stepMs`, but lets an outage delay the response until `timeoutMs` has passed. */
-async function waitRemote(node: string, jobId: string, stepMs: number, timeoutMs: number) {
-  if (stepMs === Infinity) return queryJobsOn(node, ['wait', jobId], waitResultSchema);
+async function waitRemote(id: JobId, stepMs: number, timeoutMs: number) {
+  if (stepMs === Infinity) return queryJobsOn(id, ['wait'], waitResultSchema);
   // The node enforces the timeout, but during an outage its response would wait for the whole lease.
   const overdue = AbortSignal.timeout(
     Math.min(Math.ceil(timeoutMs) + REMOTE_GRACE_MS, TIMER_MS_MAX),
   );
-  const args = ['wait', '--timeout', (stepMs / 1000).toFixed(3), jobId];
+  const args = ['wait', '--timeout', (stepMs / 1000).toFixed(3)];
   try {
-    return await queryJobsOn(node, args, waitResultSchema, overdue);
+    return await queryJobsOn(id, args, waitResultSchema, overdue);
   } catch (error) {
     if (!overdue.aborted) throw error;
-    printDiagnostic(`timed out waiting for ${jobId}; ${node} does not respond`);
+    printDiagnostic(`timed out waiting for ${formatJobId(id)}; ${id.node} does not respond`);
     throw new ReportedFailure(exitStatuses.timeout, { cause: error });
   }
 }

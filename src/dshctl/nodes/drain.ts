@@ -56,7 +56,7 @@ async function applyToNode(
   applyLocal: (daemon: DaemonLink | undefined) => Promise<string>,
 ): Promise<number> {
   const node = name === undefined ? undefined : await withDaemon((link) => findNode(link, name));
-  if (node && !node.self) return runDshctlOn(node.name, [...args, node.name]);
+  if (node && !node.self) return runDshctlOn({ node: node.name }, [...args, node.name]);
 
   // There may be no daemon, because a workstation's user may not belong to any cluster.
   const daemon = await connectDaemon();

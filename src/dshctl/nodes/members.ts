@@ -42,13 +42,18 @@ function rejectCommaLists(destinations: readonly string[]): void {
 /** Matches a host that is empty or looks like an option, and what a cluster file cannot hold. */
 const MALFORMED_DESTINATION_PATTERN = /^-|^$|[\s#]|@-|@$/;
 
+/** Throws a usage error unless a word is one ssh destination. */
+export function expectDestination(destination: string): void {
+  if (MALFORMED_DESTINATION_PATTERN.test(destination) || destination.includes(',')) {
+    throw exitError(`'${destination}': expected HOST or USER@HOST`, dshctlStatuses.usage);
+  }
+}
+
 function resolveDestination(
   destination: string,
   nodes: readonly ClusterNode[],
 ): Pick<Host, 'name' | 'destination'> {
-  if (MALFORMED_DESTINATION_PATTERN.test(destination)) {
-    throw exitError(`'${destination}': expected HOST or USER@HOST`, dshctlStatuses.usage);
-  }
+  expectDestination(destination);
   const known = nodes.find((node) => node.name === destination || node.destination === destination);
   return known ?? { name: nameOf(destination), destination };
 }

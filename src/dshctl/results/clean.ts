@@ -1,6 +1,7 @@
 /** Implements `dshctl clean`, which is the only way in which a snapshot or storage is deleted. */
 import { dshctlStatuses } from '../../cli/exit-status.ts';
-import { printLines, reportError } from '../../cli/output.ts';
+import { printDiagnostic, printLines, reportError } from '../../cli/output.ts';
+import { callJobService } from '../../clients/jobs/job-client.ts';
 import { checkCommits } from '../../handover/caller/commits.ts';
 import type { HandoverRecord } from '../../handover/caller/record-format.ts';
 import {
@@ -66,7 +67,7 @@ function isForced(chain: readonly string[], forcedIds: readonly string[]): boole
 async function removeSnapshot(record: HandoverRecord, forcedIds: readonly string[]): Promise<void> {
   const { id, directory } = record;
   const chain = listChain(id);
-  await withSession(record, undefined, async (session) => {
+  await withSession(record, printDiagnostic, async (session) => {
     // This comes first, because a job that finishes after the listing may have more results.
     if (await session.call('isInUse', directory)) {
       const job = chain.length > 1 ? `one of the jobs ${chain.join(', ')}` : `job ${id}`;
@@ -81,6 +82,7 @@ async function removeSnapshot(record: HandoverRecord, forcedIds: readonly string
     }
     await session.call('remove', directory);
   });
+  await callJobService({ op: 'erase', ids: chain });
   removePart(id, 'record');
   printLines([`deleted the snapshot of ${chain.join(', ')}`]);
 }

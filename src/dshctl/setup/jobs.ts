@@ -45,12 +45,3 @@ async function listJobIds(socketPath: string): Promise<string[]> {
   });
   return jobs.map(({ id }) => String(id));
 }
-
-/**
- * Returns the IDs of the transports that the user's agents have started from this host, and whose
- * remote ends may still be running (`src/agent/transport/orphans.ts`).
- */
-export function listTransports(): readonly string[] {
-  const directory = findPrivateDirectory(privatePaths.persistent());
-  return directory === undefined ? [] : listIfExists(`${directory}/transports`);
-}

@@ -15,7 +15,7 @@ import { isKilledAtLogout } from '../../os/logind.ts';
 import { readClusterState } from './cluster-config.ts';
 import { chooseDirectories, findConfigs, findNodeMembership } from './directories.ts';
 import { writeClusterFiles, writeMembership } from './files.ts';
-import { listUnfinishedJobs, listTransports } from './jobs.ts';
+import { listUnfinishedJobs } from './jobs.ts';
 import { expectInspectableDaemons, expectNoDaemon } from './processes.ts';
 import {
   ALREADY_RUNNING,
@@ -29,6 +29,7 @@ import {
 } from './protocol.ts';
 import { isStillInUse, ownsJobs, stopUserCluster } from './stop-user-cluster.ts';
 import { claimSystemFiles, startSystemDaemon, stopSystemDaemon } from './system-daemon.ts';
+import { listTransports } from './transports.ts';
 import { startUserDaemon } from './user-daemon.ts';
 
 /** The request to handle, whose definition dshctl prepends to the program text. */

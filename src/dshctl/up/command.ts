@@ -30,6 +30,7 @@ import { formatResults } from './host-steps.ts';
 import { listMembers } from '../nodes/members.ts';
 import { findSlurmJob } from './slurm.ts';
 import { bringUp } from './steps.ts';
+import { pinNodes, TRUST_SUMMARY } from './trust.ts';
 import { lockFile } from '../../os/blocking-calls.ts';
 
 interface UpOptions extends ShellOptions {
@@ -80,10 +81,11 @@ async function setUpHosts(
   const isRunning =
     !isDryRun && succeeded[0]?.isLocal === true && findMembership(process.env) !== undefined;
 
-  if (isRunning) await resumeJobService('database');
+  if (isRunning) await Promise.all([resumeJobService('database'), pinNodes(succeeded, shell.argv)]);
   const about = isRunning ? await tryQueryDaemon((daemon) => daemon.about()) : undefined;
   const webPage = about?.webPage;
   if (!json) print(formatResults(results) + (webPage ? `web page: ${webPage}\n` : ''));
+  if (!json && destinations.length > 0 && succeeded.length > 1) print(TRUST_LINE);
 
   const findings = isRunning && succeeded.length > 1 ? await diagnose(succeeded, shell) : [];
   // After sudo, builds run as another user.
@@ -116,6 +118,8 @@ function printSummary(
   const share = `${failedNames.length} of ${formatCount(hostCount, 'host')}`;
   print(`failed on ${share}: ${failedNames.join(', ')}\n`);
 }
+
+const TRUST_LINE = `nodes are trusted: they get the cluster key, and with your commands, ${TRUST_SUMMARY}\n`;
 
 const SINGLE_NODE_HINT = `Queue commands on this node with dsh --cpus N COMMAND.
 To add a node: dshctl up HOST

@@ -23,6 +23,7 @@ import { listMembers } from '../nodes/members.ts';
 import { sendInspectOrStop } from './run-setup.ts';
 import type { InspectRequest, SetupResponse, StopRequest } from '../setup/protocol.ts';
 import { bringUp } from './steps.ts';
+import { unpinNodes } from './trust.ts';
 import { updateFile } from '../../os/write-files.ts';
 
 interface DownOptions extends ShellOptions {
@@ -102,6 +103,7 @@ async function stopAll(
   const inspected = all.filter(({ member }) => leaving.includes(member));
   if (!isForced) refuseToKillJobs(await listAffectedJobs(inspected, localNode));
 
+  unpinNodes(leaving);
   // A poll would install dsh again.
   const nodes = leaving.map(({ name }) => name);
   if (hasJobFile('socket')) await callJobService({ op: 'unfollow', nodes });

@@ -5,7 +5,7 @@ import { quoteForShell } from '../../core/text/shell-command.ts';
 import { dshexecCommand } from '../../ssh/remote-shell.ts';
 import type { RemoteShell } from '../../ssh/shell-options.ts';
 import { parseRemoteJson } from '../../ssh/remote-dshctl.ts';
-import { expectSuccess, type Host, runOnHost } from '../../ssh/remote-command.ts';
+import { expectSuccess, type Host, NOT_FOUND_STATUS, runOnHost } from '../../ssh/remote-command.ts';
 import { installationRoot } from '../../installation/installation.ts';
 import { installOnHost } from './install.ts';
 import { planInstall, probeHost } from './preflight.ts';
@@ -66,9 +66,6 @@ export async function sendInspectOrStop(
   await installOnHost(host, shell, install);
   return parseResponse(expectSuccess(await run(getDshexec(install.prefix))));
 }
-
-/** The exit status when dshexec, Node.js or one of its libraries is missing. */
-const NOT_FOUND_STATUS = 127;
 
 function getDshexec(prefix: string): string {
   return quoteForShell(`${prefix}/bin/dshexec`);

@@ -1,6 +1,7 @@
 /** Implements `dshctl uninstall`, which undoes everything that dsh has set up, on all hosts. */
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { parseNodes } from '../../core/cluster/cluster-edits.ts';
+import { STANDALONE_CLUSTER_ID } from '../../core/names.ts';
 import { listDataHomes } from '../../installation/data-home.ts';
 import {
   buildHostScript,
@@ -12,6 +13,7 @@ import {
   HOME_CONFIG_DIRECTORY,
   HOME_STATE_DIRECTORY,
 } from '../../installation/private-directory.ts';
+import { locateTrustList } from '../../installation/trust-list.ts';
 import { isWritable } from '../../os/read-files.ts';
 import {
   clearUsedHosts,
@@ -21,6 +23,7 @@ import {
 } from '../../installation/used-hosts.ts';
 import { diagnoseSshFailure } from '../doctor/ssh-failure.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
+import { listFollowedJobs } from '../jobs/followed-jobs.ts';
 import { clean } from '../results/clean.ts';
 import { printKeptWorkspaces } from '../results/storage.ts';
 import { print } from '../../cli/output.ts';
@@ -33,9 +36,11 @@ import {
 import { readClusterConfig } from '../setup/cluster-config.ts';
 import { refuseToKillJobs } from './down.ts';
 import { formatResults, type HostResult, type RunStep, withHostSteps } from './host-steps.ts';
+import { listUnfinishedStandaloneJobs, withdraw } from './withdraw.ts';
 import { listMembers } from '../nodes/members.ts';
 import { sendInspectOrStop } from './run-setup.ts';
-import { listUnfinishedJobs, listTransports } from '../setup/jobs.ts';
+import { listUnfinishedJobs } from '../setup/jobs.ts';
+import { listTransports } from '../setup/transports.ts';
 import type { SetupResponse, StopRequest } from '../setup/protocol.ts';
 import { stopCommands } from '../setup/stop-user-cluster.ts';
 
@@ -50,6 +55,8 @@ interface Target {
   readonly clusterId: string | undefined;
   /** What identifies the host's daemon, if the host is a node of the current cluster. */
   readonly daemon?: StopRequest['daemon'];
+  /** Whether jobs were handed over to the host although it is no node. */
+  readonly isStandalone?: boolean;
 }
 
 /**
@@ -89,7 +96,8 @@ function listTargets(options: ShellOptions): readonly [Target, ...Target[]] {
     .map(({ destination, remoteShell, node }) => ({
       host: { name: node?.name ?? destination, destination, isLocal: false },
       shell: options.rsh === undefined ? { ...shell, argv: remoteShell } : shell,
-      clusterId: node?.clusterId,
+      clusterId: node?.clusterId === STANDALONE_CLUSTER_ID ? undefined : node?.clusterId,
+      isStandalone: node?.clusterId === STANDALONE_CLUSTER_ID,
     }));
   const members = listMembers(parseNodes(text, path)).map((host) => {
     const known = used.filter((each) => each.host.destination === host.destination);
@@ -104,12 +112,15 @@ function listTargets(options: ShellOptions): readonly [Target, ...Target[]] {
   const all = [
     ...members,
     ...used.filter((each) => each.clusterId),
-    ...used.filter((each) => !each.clusterId),
+    ...used.filter((each) => each.isStandalone),
+    ...used.filter((each) => !each.clusterId && !each.isStandalone),
   ];
   const [local, ...remote] = all.filter(
     (target, index) => !all.slice(0, index).some((earlier) => covers(earlier, target)),
   );
-  return [local!, ...remote];
+  const isStandalone = (target: Target): boolean =>
+    used.some((each) => each.isStandalone && covers(target, each));
+  return [local!, ...remote.map((each) => ({ ...each, isStandalone: isStandalone(each) }))];
 }
 
 /** Returns whether cleaning up `first` leaves nothing to do for `second`. */
@@ -136,13 +147,18 @@ async function uninstallRemote(
     ...inspected,
   ];
   if (!isForced) {
-    refuseToKillJobs(all.flatMap(({ host, jobs = [] }) => jobs.map((id) => `${host.name}:${id}`)));
+    const ids = all.flatMap(({ host, jobs = [] }) => jobs.map((id) => `${host.name}:${id}`));
+    refuseToKillJobs([...ids, ...(await listUnfinishedStandaloneJobs())]);
   }
 
   const transports = all.flatMap((each) => each.transports ?? []);
   await clean([], {});
+  const followed = await listFollowedJobs();
   await stopCommands();
-  const stopped = await runStep('stopping dshd', inspected, (target) => stop(target, transports));
+  const stopped = await runStep('stopping dshd', inspected, async (target) => {
+    await withdraw(target, followed, isForced);
+    return stop(target, transports);
+  });
   return runStep('removing files', stopped, (target) =>
     runScript(target, buildScript(target, transports)),
   );
@@ -171,6 +187,7 @@ async function uninstallLocal(
   // Stopping the node deletes this program if `dshctl up` has installed it, so read the script first.
   const script = buildScript(local, [], obstacle ? '' : installationPrefix());
   await clearUsedHostsExcept(retried);
+  rmSync(locateTrustList(), { force: true });
   await stop(local, []);
   const result = await runScript(local, script);
   return { ...result, text: obstacle ? `${result.text}; ${obstacle}` : result.text };
@@ -238,6 +255,7 @@ async function runScript({ host, shell }: Target, script: string): Promise<HostR
   return { name: host.name, isDone: false, text: reason };
 }
 
-function toUsedHost({ host: { name, destination }, shell, clusterId }: Target): UsedHost {
+function toUsedHost({ host: { name, destination }, shell, ...target }: Target): UsedHost {
+  const clusterId = target.clusterId ?? (target.isStandalone ? STANDALONE_CLUSTER_ID : undefined);
   return { destination, remoteShell: shell.argv, ...(clusterId && { node: { name, clusterId } }) };
 }

@@ -46,8 +46,10 @@ export interface Settings {
  * @throws If any of them is unreadable or invalid.
  */
 export async function readSettings(options: DshdOptions, log: Log): Promise<Settings> {
-  const keys = options.trustsNetwork ? [] : readKeys(options.keyFile);
-  const file = readClusterFile(options.clusterFile);
+  const keys = options.trustsNetwork || options.standalone ? [] : readKeys(options.keyFile);
+  const file: ClusterFile = options.standalone
+    ? { nodes: [] }
+    : readClusterFile(options.clusterFile);
   const cluster = createCluster(file, options);
   const { broadcast } = file;
   if (broadcast) {

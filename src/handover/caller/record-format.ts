@@ -48,6 +48,10 @@ const recordSchema = v.object({
   id: v.string(),
   host: v.object({ name: v.string(), destination: v.string(), isLocal: v.boolean() }),
   remoteShell: v.string(),
+  /** Whether the host has queued the job itself, without being a node. */
+  isStandalone: v.optional(v.literal(true)),
+  /** What a standalone host's destination has led to. Its volume may move to another machine. */
+  identity: v.optional(v.string()),
   ...manifestSchema.entries,
   /** The local directory of the results, and what it has received. Absent before the first fetch. */
   results: v.optional(
@@ -84,10 +88,11 @@ const converted = v.pipe(deliveryListSchema, v.transform(convertDeliveryList));
 
 /** The format of `handovers/ID/record`. */
 export const handoverFormat = defineRecordFormat<HandoverRecord>({
-  format: 1,
+  format: 2,
   schema: recordSchema,
   migrations: {
     0: v.lazy((stored) => (Object.hasOwn(stored as object, 'fetched') ? converted : recordSchema)),
+    1: recordSchema,
   },
   advise: () =>
     "copy the job's results from dsh-snapshots/jobs on the node, and delete its directory there and this file",

@@ -11,11 +11,18 @@ import { reportError } from '../../cli/output.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
 import { orUndefined } from '../../core/result.ts';
+import type { JobServiceRequest } from '../../core/wire/job-service.ts';
 import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
 import { lockFile } from '../../os/blocking-calls.ts';
 import { listIfExists, readLink } from '../../os/read-files.ts';
 import { removeKnownEntries } from '../../os/write-files.ts';
 import { handoverFormat, type HandoverRecord } from './record-format.ts';
+import type { SessionTarget } from './session.ts';
+
+type JobSource = Pick<
+  JobServiceRequest<'follow'>,
+  'node' | 'remoteShell' | 'destination' | 'identity'
+>;
 
 const records = `${getStateHome()}/${HOME_STATE_DIRECTORY}/handovers`;
 
@@ -98,10 +105,20 @@ export async function followRecordedJobs(): Promise<void> {
   for (const name of listJobsWith('record')) {
     const record = orUndefined(() => readRecord(name), reportError);
     if (!record || record.host.isLocal) continue;
-    const { host, root: directory, remoteShell } = record;
     const id = parseJobNumber(name);
-    await callJobService({ op: 'follow', node: host.name, id, directory, remoteShell });
+    await callJobService({ op: 'follow', ...toJobSource(record), id, directory: record.root });
   }
+}
+
+/** Returns what the job service needs in order to reach a job's host. */
+export function toJobSource({
+  host,
+  remoteShell,
+  isStandalone,
+  identity,
+}: SessionTarget): JobSource {
+  const { name: node, destination } = host;
+  return { node, remoteShell, ...(isStandalone && { destination, identity }) };
 }
 
 /** Creates or replaces a record atomically. */

@@ -2,7 +2,6 @@
 import { machine } from 'node:os';
 import * as v from 'valibot';
 import { printDiagnostic, printLines } from '../../cli/output.ts';
-import { findNode, withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
 import {
@@ -13,12 +12,11 @@ import {
 } from '../../clients/jobs/job-submission.ts';
 import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { unsigned } from '../../core/schema.ts';
-import { findNearest } from '../../core/text/nearest.ts';
-import { quoteIfNeeded } from '../../core/text/shell-command.ts';
 import type { Launch } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
+import { findProjectRoot } from '../../project/selection.ts';
+import { LoginError } from '../../ssh/filtered-login.ts';
 import type { Handover } from '../node/job.ts';
-import type { ReachabilityRequest } from '../node/reachability.ts';
 import { planSnapshot, type Snapshot } from '../snapshot.ts';
 import { findChain, inheritPaths } from './chain.ts';
 import { createSnapshot, joinSnapshot } from './provide-snapshot.ts';
@@ -26,11 +24,13 @@ import {
   addToChain,
   findUnusedJobNumber,
   followRecordedJobs,
+  toJobSource,
   withRecord,
   writeRecord,
 } from './records.ts';
 import { checkNodeDirectories } from './references.ts';
 import { type HandoverSession, type SessionTarget, withSession } from './session.ts';
+import { resolveTarget, restrictLaunch, type Target } from './target.ts';
 import { VirtualenvError } from './upload.ts';
 import { addInactiveVirtualenvs } from './virtualenvs.ts';
 
@@ -39,8 +39,7 @@ interface Preparation {
   readonly request: Request;
   readonly launch: Launch;
   readonly dependency: string;
-  readonly target: SessionTarget;
-  readonly probe: ReachabilityRequest;
+  readonly target: Target;
   /**
    * The snapshot, which is planned during the login. Its errors surface where the result is needed.
    */
@@ -53,19 +52,23 @@ interface Preparation {
  * @throws A one-line error. The node then has neither the job nor its files.
  */
 export async function handOver(
-  node: string,
-  request: Request,
+  name: string,
+  given: Request,
   launch: Launch,
   notify: HandoverSession['notify'],
 ): Promise<void> {
-  validateRequest(request);
-  checkNodeDirectories(request);
-  const { target, probe } = await resolveNode(node, request);
+  validateRequest(given);
+  checkNodeDirectories(given);
+  // This refuses the home directory before the login.
+  findProjectRoot();
+  const target = await resolveTarget(name, given);
+  const { host, isStandalone } = target.session;
+  const request = isStandalone ? withoutCluster(given) : given;
   const dependency = await resolveAfter(
     request,
     launch,
     (query) => callJobService({ op: 'list', ...query }),
-    target.host.isLocal ? undefined : node,
+    host.isLocal ? undefined : host.name,
   );
   const notice = await validateExclusions(request, launch, true);
   if (notice) notify?.(notice);
@@ -77,39 +80,25 @@ export async function handOver(
   const planning = planSnapshot(request);
   void Promise.allSettled([planning, followRecordedJobs().then(startJobService)]);
 
-  const preparation = { request, launch, dependency, target, probe, planning };
+  const preparation = { request, launch, dependency, target, planning };
+  const attempt = (skipReason?: string): Promise<void> =>
+    withSession(target.session, notify, (session) => submit(session, preparation, skipReason));
   try {
-    await withSession(target, notify, (session) => submit(session, preparation, undefined));
+    await attempt();
   } catch (error) {
+    if (error instanceof LoginError && target.suggestion) {
+      error.message += ` (did you mean ${target.suggestion}?)`;
+    }
     if (!(error instanceof VirtualenvError)) throw error;
     // Ending the first session has removed the partial copy, which may have filled the disk.
-    await withSession(target, notify, (session) => submit(session, preparation, error.message));
+    await attempt(error.message);
   }
 }
 
-/** Returns how to reach the node, and where it may run the job. The caller may be about to leave. */
-function resolveNode(
-  name: string,
-  { remoteShell, only, exclude }: Request,
-): Promise<{ target: SessionTarget; probe: ReachabilityRequest }> {
-  return withDaemon(async (daemon) => {
-    const caller = await findNode(daemon, undefined);
-    const nodes = await daemon.nodes();
-    const node = nodes.find((each) => each.name === name);
-    const names = nodes.map((each) => each.name);
-    if (!node) throw new Error(explainNonMember(name, names));
-    const { destination, self: isLocal } = node;
-    return {
-      target: { host: { name, destination, isLocal }, remoteShell },
-      probe: { remoteShell, only, exclude: isLocal ? exclude : [...exclude, caller.name] },
-    };
-  });
-}
-
-function explainNonMember(name: string, nodes: readonly string[]): string {
-  const nearest = findNearest(name, nodes);
-  const hint = nearest === undefined ? '' : ` (did you mean ${nearest}?)`;
-  return `unknown node ${name}${hint}; to add that host to your cluster, run dshctl up ${quoteIfNeeded(name)}`;
+/** Returns the request for a standalone host, which always has a queue, and knows no other node. */
+function withoutCluster(request: Request): Request {
+  const exclusions = { exclude: [], excludeVariable: undefined };
+  return { ...request, ...exclusions, remoteShell: 'ssh', isQueueOptional: false };
 }
 
 /** Returns whether the user has asked for a local port or socket. */
@@ -125,12 +114,15 @@ function expectsLocalhost({ localhostLists, localhostVariable }: Request): boole
  */
 async function submit(
   session: HandoverSession,
-  { request, launch, dependency, target, probe, planning }: Preparation,
+  preparation: Preparation,
   skipReason: string | undefined,
 ): Promise<void> {
+  const { request, dependency, planning } = preparation;
+  const { session: target, probe } = preparation.target;
   const { node } = session;
   const required = await planning;
-  const architecture = await session.call('begin', probe);
+  const launch = await restrictLaunch(preparation.launch, preparation.target, session.notify);
+  const architecture = await session.call('begin', probe ?? null);
   const mismatch = architecture === machine() ? undefined : `${node} has another architecture`;
   if (mismatch && required.environments.length > 0) {
     throw new Error(`${mismatch}, so the active environment cannot run there; deactivate it`);
@@ -183,29 +175,29 @@ async function startJob(
 
   printLines([id]);
   for (const problem of accepted.problems) notify?.(problem);
-  const verb = accepted.nodes.length > 1 ? 'may run' : 'runs';
+  const nodes = target.isStandalone ? [node] : accepted.nodes.toSorted();
+  const verb = nodes.length > 1 ? 'may run' : 'runs';
   notify?.(
-    `the job ${verb} on ${accepted.nodes.toSorted().join(', ')}, with the system software and home directory of ${node}; get its results with dshctl fetch ${id}`,
+    `the job ${verb} on ${nodes.join(', ')}, with the system software and home directory of ${node}; get its results with dshctl fetch ${id}`,
   );
 }
 
 /** Adds a job to the local list. A failure is only reported, because the job runs anyway. */
 async function followJob(
-  { host, remoteShell }: SessionTarget,
+  target: SessionTarget,
   id: number,
   name: string | undefined,
 ): Promise<void> {
   const job = {
-    node: host.name,
+    ...toJobSource(target),
     id,
     name,
     directory: process.cwd(),
-    remoteShell,
     submittedMs: Date.now(),
   };
   await callJobService({ op: 'follow', ...job, submitters: listSubmitters() }).catch(
     ({ message }: Error) => {
-      printDiagnostic(`dshctl jobs may not list ${host.name}:${id}: ${message}`);
+      printDiagnostic(`dshctl jobs may not list ${job.node}:${id}: ${message}`);
     },
   );
 }

@@ -5,10 +5,16 @@
  */
 import { existsSync } from 'node:fs';
 import { machine } from 'node:os';
+import { locateStandaloneSocket, startStandaloneDaemon } from '../../clients/daemon/standalone.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
+import { formatId, isTaskFinished, type Job } from '../../core/detached/job.ts';
+import { JOB_SUPERVISOR_NAME } from '../../core/names.ts';
 import { findVariable } from '../../core/wire/command.ts';
+import { isKilledAtLogout } from '../../os/logind.ts';
 import { fromBytes } from '../../os/processes/process-attributes.ts';
+import { readProcess } from '../../os/processes/process-tree.ts';
+import { listNumericNames, readLink, readText } from '../../os/read-files.ts';
 import { readLines } from '../../os/streams/line-splitter.ts';
 import { printLine } from '../../os/streams/print.ts';
 import { printJson } from '../../cli/output.ts';
@@ -48,9 +54,11 @@ let login: Promise<NodeEnvironment>;
 let pending: PendingSubmission | undefined;
 
 const handlers = {
-  begin(options: ReachabilityRequest) {
+  /** Prepares a submission. Without options, this host is standalone, and runs the job itself. */
+  async begin(options: ReachabilityRequest | null) {
     requireProgram('rsync');
-    reachability = probeNodes(options);
+    if (!options) await becomeStandalone();
+    reachability = probeNodes(options ?? { remoteShell: 'ssh', only: [], exclude: [] });
     login = readNodeEnvironment();
     // These overlap the upload, and `submit` reports their errors.
     void Promise.allSettled([reachability, login, startJobService()]);
@@ -90,11 +98,41 @@ const handlers = {
   listChanging,
   findCommits,
   async isInUse(root: string) {
-    const jobs = await callJobService({ op: 'list' });
-    return jobs.some(({ directory }) => isWithin(directory, root));
+    const jobs = await listJobsIn(root);
+    // A job outlives a job store that has been deleted.
+    if (jobs.length === 0) return hasJobProcessIn(root);
+    return jobs.some(({ tasks }) => !tasks.every(isTaskFinished));
   },
-  remove: store.removeSnapshot,
+  async remove(root: string) {
+    const ids = (await listJobsIn(root)).map(formatId);
+    await callJobService({ op: 'erase', ids });
+    store.removeSnapshot(root);
+  },
 };
+
+async function listJobsIn(root: string): Promise<Job[]> {
+  const jobs = await callJobService({ op: 'list', sinceMs: 0 });
+  return jobs.filter(({ directory }) => isWithin(directory, root));
+}
+
+/** Returns whether the child of a job's supervisor works in a snapshot. */
+function hasJobProcessIn(root: string): boolean {
+  return listNumericNames('/proc')
+    .filter((pid) => isWithin(readLink(`/proc/${pid}/cwd`) ?? '', root))
+    .map((pid) => readText(`/proc/${readProcess(Number(pid))?.parent}/cmdline`))
+    .some((commandLine) => commandLine?.startsWith(`${JOB_SUPERVISOR_NAME}\0`));
+}
+
+/** Selects and starts the daemon that queues the jobs of a host without a cluster. */
+async function becomeStandalone(): Promise<void> {
+  if (await isKilledAtLogout()) {
+    throw new Error(
+      'systemd would kill the job at logout; ask its administrator to add you to KillExcludeUsers in logind.conf',
+    );
+  }
+  process.env['DSH_SOCKET'] = locateStandaloneSocket();
+  await startStandaloneDaemon(process.env);
+}
 
 /** Handles requests until stdin closes, and then rolls back an unconfirmed submission. */
 export async function serve(): Promise<void> {

@@ -20,6 +20,11 @@ export function readPeerUid(socket: Socket): number | undefined {
   return orUndefined(() => loadAddon().getPeerUid(getDescriptor(socket)));
 }
 
+/** Returns the process that has created the other end of a connection, or undefined on failure. */
+export function readPeerPid(socket: Socket): number | undefined {
+  return orUndefined(() => loadAddon().getPeerPid(getDescriptor(socket)));
+}
+
 /** Returns the path to which the other end was bound, or undefined if it has none or on failure. */
 export function readPeerPath(socket: Socket): string | undefined {
   return orUndefined(() => loadAddon().getPeerPath(getDescriptor(socket)));

@@ -19,11 +19,11 @@ describe('the handover guide', { tags: [...syncTags, 'nftables', 'tmux'] }, () =
     await reader.type('dshctl up --submit-only kepler');
 
     await reader.follow('docs/guide/handover.md', {
-      before: { 'dshctl wait kepler:1': runSweep, 'dshctl up pod': restartContainer },
+      before: { 'dshctl wait kepler:1': runSweep, 'dshctl fetch pod:1': restartContainer },
       failing: ['dshctl logs -f kepler:6', 'dshctl clean'],
     });
 
-    // The container is in the cluster now, but cannot mount a snapshot on the server.
+    // The container has not become a node.
     await reader.type('job=$(dsh -q --detach=kepler --array 1-6 hostname); dshctl wait $job');
     expect(await reader.type("dshctl logs $job | cut -d' ' -f2 | sort -u")).toBe('kepler');
   });

@@ -17,7 +17,9 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
 
   test('ssh-hosts', async () => {
     const { follow } = await openReader(INSTALL_DSH);
-    await follow('docs/guide/ssh-hosts.md', { failing: ['ssh kepler ls pi'] });
+    await follow('docs/guide/ssh-hosts.md', {
+      failing: ['dsh -H kepler hostname', 'ssh kepler ls pi'],
+    });
   });
 
   test('troubleshooting', async () => {

@@ -44,7 +44,7 @@ describe('mistakes', { tags: bareHostsTags }, () => {
     test("gets a hint if it is a path, as in rsync's --exclude, even without a cluster", async () => {
       const command = 'mkdir -p project/data; cd project; dsh --sync -H h2 --exclude data echo ran';
       await expectRefusal(command, /--exclude takes nodes; .* make git ignore it/);
-      expect(await check('dsh -H h2,h3 -x h2 hostname')).toBe('h3');
+      expect(await check('dsh --no-mount -H h2,h3 -x h2 hostname')).toBe('h3');
     });
 
     test('gets one notice per command or build if it is in DSH_EXCLUDE', async () => {
@@ -62,7 +62,8 @@ describe('mistakes', { tags: bareHostsTags }, () => {
     test('is told from a node even while the daemon is down', async () => {
       await sudo('h1', `mkdir /etc/dsh; printf 'h1\\nh2 2 # slow\\n' >/etc/dsh/cluster`);
       onTestFinished(async () => void (await sudo('h1', 'rm -r /etc/dsh')));
-      expect(await check('dsh -H h3 -x h2 hostname')).toBe('h3');
+      expect(await check('dsh --no-mount -H h3 -x h2 hostname')).toBe('h3');
+      expect(await check('dsh -H h2 hostname'), 'a node stays trusted').toBe('h2');
       await expectRefusal('dsh -H h3 -x h22 hostname', suggestion);
     });
 
@@ -77,7 +78,7 @@ describe('mistakes', { tags: bareHostsTags }, () => {
   });
 
   test.each([
-    ['a host outside the cluster', 'dshctl up', 'dsh -H h3 true'],
+    ['a host outside the cluster', 'dshctl up; dshctl trust h3', 'dsh -H h3 true'],
     ['a node', 'dshctl up h3', 'dsh -H h3 true'],
     ['a node that placement has chosen', 'dshctl up h3', 'dsh -x h1 true'],
   ])('a failure on %s is not the error of later commands', async (_, up, command) => {
@@ -93,6 +94,7 @@ describe('mistakes', { tags: bareHostsTags }, () => {
   test('a spelling of another tool gets the one that works', async () => {
     await expectRefusal('dshctl up h2,h3', /: dshctl up h2 h3$/, 2);
     await expectRefusal('dsh -H anna@h2:22 true', /did you mean ssh:\/\/anna@h2:22\?/);
+    await check('dshctl trust ssh://anna@h2:22');
     expect(await check('dsh -H ssh://anna@h2:22 hostname')).toBe('h2');
     expect((await run('dshctl up h2:22')).stdout).toMatch(/FAILED: .* write ssh:\/\/h2:22$/m);
   });

@@ -103,7 +103,7 @@ describe('dshctl up as an ordinary user', { tags: requirements }, () => {
     await fresh.run('h1', `${crash}; rm -r ${privateDirectory}`, { user });
     const again = await fresh.run('h1', 'dshctl up h2', { user });
     expect(again.stdout).toMatch(
-      /^h1 .*; dshd was started\nh2 .*\nweb page: .*\n2 nodes, .*: no problems\n$/,
+      /^h1 .*; dshd was started\nh2 .*\nweb page: .*\nnodes are trusted: .*\n2 nodes, .*: no problems\n$/,
     );
     // Simulate another program reusing the PID of the old daemon.
     const reuse = `${crash}; setsid sleep 1000 >/dev/null 2>&1 & echo $! >${privateDirectory}/dshd.pid`;

@@ -5,7 +5,7 @@ import { bareHostsTags, useBareHosts } from '../../fixtures/bare-hosts.ts';
 const ROOT = '/home/anna/.local/share/dsh-storage';
 const REMOVAL = `to delete it, run dshctl clean 'h2:${ROOT}/h2/ID'`;
 const CREATED = `dsh: h2: created storage for /home/anna/p/build; ${REMOVAL}`;
-const prelude = `mkdir -p p; cd p
+const prelude = `mkdir -p p; cd p; dshctl trust h2 h3 >/dev/null
   on() { dsh -H h2 --node-dir "$@"; }
   clean_storage() { eval "$(dshctl clean | sed 's/.*to delete it, run //')"; }`;
 
@@ -106,7 +106,7 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
   });
 
   test('is separate for each caller, and for nodes with the same home', async () => {
-    const use = 'cd /tmp; dsh -q -H anna@h2 --node-dir b';
+    const use = 'cd /tmp; dshctl trust anna@h2 >/dev/null; dsh -q -H anna@h2 --node-dir b';
     await run(`${use} touch b/x; ssh h2 tar c .local/share | ssh h3 tar x`);
     const ofBen = await hosts.fresh.run('h1', `${use} ls b`, { user: 'ben' });
     expect(ofBen).toMatchObject({ status: 0, stdout: '' });
@@ -174,7 +174,9 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
   });
 
   test('is kept and named by dshctl uninstall', async () => {
-    const lines = await run('on build -q touch build/x; dshctl uninstall; on build ls build');
+    const lines = await run(
+      'on build -q touch build/x; dshctl uninstall; dshctl trust h2; on build ls build',
+    );
     expect(lines).toContainEqual(expect.stringContaining(`kept the storage in ${ROOT}`));
     expect(lines.at(-1)).toBe('x');
   });

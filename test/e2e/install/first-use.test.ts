@@ -1,10 +1,11 @@
 /** Tests `dsh -H` without a cluster, on hosts that have neither dsh nor Node.js. */
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { bareHostsTags, useBareHosts } from '../../fixtures/bare-hosts.ts';
 
 describe('the first use of a host', { tags: bareHostsTags }, () => {
   const hosts = useBareHosts({ hasNodejs: false });
   const { check, run, sudo } = hosts;
+  beforeEach(() => check('dshctl trust h2'));
   const listInstalled = (): Promise<string> =>
     check('ls /var/tmp/dsh-$UID/lib 2>/dev/null || :', 'h2');
   const ONE_RUNNER = /^dsh-runner-\w{12}$/;
@@ -47,14 +48,16 @@ describe('the first use of a host', { tags: bareHostsTags }, () => {
   test('accepts every form of destination', async () => {
     await hosts.configureSsh('Host my_box\n HostName h2');
     const script =
-      'for host in my_box ben@h2 root@10.77.0.12 ssh://anna@h2:22 h1; do dsh -H $host hostname; done';
+      'for host in my_box ben@h2 root@10.77.0.12 ssh://anna@h2:22 h1; do dshctl trust $host >/dev/null; dsh -H $host hostname; done';
     expect(await check(script)).toBe('h2\nh2\nh2\nh2\nh1');
   });
 
   test('supports detached jobs, but says that queueing needs a cluster', async () => {
     expect(await check('dshctl logs -f $(dsh -q --detach -H h2 hostname)')).toBe('h2');
-    await expectOneLine(/to queue for it, run dshctl up h2/, 'dsh -H h2 --gpus 1 true');
-    await expectOneLine(/dshctl up HOST/, 'cd /; dsh --detach=h2 true');
+    await expectOneLine(
+      /to queue for it, use --detach=h2 .* own machine, run dshctl up h2/,
+      'dsh -H h2 --gpus 1 true',
+    );
   });
 
   test('by fifty commands at once installs once', async () => {
@@ -172,6 +175,7 @@ describe('the first use of a host', { tags: bareHostsTags }, () => {
     },
     async ([, jumpHost], { onTestFinished }) => {
       await hosts.configureSsh(`Host h2\n ProxyJump ${jumpHost}`);
+      await check('dshctl trust h2');
       await hosts.fresh.lab.host('h2').setLink('wifi');
       onTestFinished(() => hosts.fresh.lab.host('h2').setLink('none'));
       await check(`dsh -H h2 true; wait_for pgrep -f 'Compression[=]yes'`);

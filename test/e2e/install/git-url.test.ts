@@ -56,6 +56,7 @@ describe('npm installs a git URL', {
   test('as a dependency, and the API runs a remote command', async () => {
     await install('project', '--prefix', '.');
     const program = `const { run } = await import("dsh-cluster"); console.log((await run("hostname", { host: "h2" })).stdout.trim())`;
+    await run(`${home}/project/node_modules/.bin/dshctl trust h2`);
     expect(await run(`cd ${home}/project; node -e '${program}'`)).toBe('h2\n');
   });
 });

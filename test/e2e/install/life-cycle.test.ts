@@ -35,6 +35,7 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
 
   test('goes from first use through reboots and an upgrade to uninstall, which leaves only job logs', async () => {
     await install();
+    await check('dshctl trust h2 ben@h3');
     expect(await check('dsh -H h2 hostname; dsh -H ben@h3 hostname')).toBe('h2\nh3');
     const [, port] = /^web page: http:\/\/localhost:(\d+)\/$/m.exec(
       await check('dshctl up h2 h3'),
@@ -146,7 +147,7 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
 
   test('uninstall spares detached jobs, lists the hosts that it cannot reach, and can be repeated', async () => {
     await install();
-    await check('dshctl up h2; dsh -q --detach -H h3 sleep 1000');
+    await check('dshctl up h2; dshctl trust h3; dsh -q --detach -H h3 sleep 1000');
     expect((await run('dshctl uninstall')).stderr).toContain('there are detached jobs: h1:1');
     await check('dshctl kill 1; dshctl wait 1 || :');
     await check('mv .ssh/authorized_keys keys', 'h2');
@@ -160,7 +161,7 @@ describe('the life cycle', { tags: bareHostsTags }, () => {
     for (const host of ALL) await hosts.expectClean(host);
   });
 
-  test.for(['dsh -H h2 true', 'dshctl up h2'])(
+  test.for(['dsh --no-mount -H h2 true', 'dshctl up h2'])(
     "uninstall keeps a host's job logs after %s",
     async (use) => {
       await install();

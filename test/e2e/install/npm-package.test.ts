@@ -50,6 +50,7 @@ describe('on a bare host', {
     writeFileSync(`${fresh.shared}/main.mts`, program);
     await execa`chmod -R a+rX ${fresh.shared}`;
     expect((await fresh.run('h1', 'type -P cc gcc node')).stdout).toBe('');
+    await run('npx --yes --package file:dsh.tgz dshctl trust h2');
   });
   afterAll(async () => fresh.close());
 

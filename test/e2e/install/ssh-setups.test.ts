@@ -13,6 +13,7 @@ describe('ssh setups', { tags: bareHostsTags }, () => {
       check(
         `for host in ${names.join(' ')}; do dsh ${options} -H $host sh -c 'hostname >out'; cat out; done`,
       );
+    await check(`dshctl trust ${names.join(' ')}`);
     expect(await runOnAll('')).toBe(Object.values(hostnames).join('\n'));
     expect(await check(`dshctl up ${names.join(' ')}`)).toMatch(/no problems$/);
     await hosts.waitForNodes(...['h1', ...names].toSorted());
@@ -51,14 +52,15 @@ describe('ssh setups', { tags: bareHostsTags }, () => {
     await expectUsable({ 'in-h2': 'h2', 'in-h3': 'h3' });
   });
 
-  const startOnBox = `dsh -H box sh -c 'touch begun; until [ -e stop ]; do sleep 0.1; done; hostname' 2>notices &
+  const trustBox = 'dshctl trust box >/dev/null';
+  const startOnBox = `${trustBox}; dsh -H box sh -c 'touch begun; until [ -e stop ]; do sleep 0.1; done; hostname' 2>notices &
     wait_for test -e begun`;
 
   test('a changed alias moves new commands, but not running ones', async () => {
     await configureSsh('Include boxes');
     const script = `printf 'Host box\n HostName h2\n IdentityFile "~/a b"\n IdentityFile ~/.ssh/id_ed25519\n' >.ssh/boxes
       ${startOnBox}; dsh -H box hostname
-      sed -i 's/h2/localhost\\n ProxyJump h3/' .ssh/boxes; dsh -H box hostname
+      sed -i 's/h2/localhost\\n ProxyJump h3/' .ssh/boxes; ${trustBox}; dsh -H box hostname
       pkill -KILL -x ssh; touch stop; wait $!`;
     expect(await check(script)).toBe('h2\nh3\nh2');
   });
@@ -109,7 +111,7 @@ describe('ssh setups', { tags: bareHostsTags }, () => {
   test("an interactive master is not kept open by dsh's connection", async () => {
     await configureSsh('Host h2\n ControlMaster auto\n ControlPath ~/.ssh/%C');
     await check(`ssh h2 'until [ -e logout ]; do sleep 0.1; done' & wait_for ssh -O check h2
-      dsh -H h2 true; ssh h2 touch logout; wait $!`);
+      dshctl trust h2; dsh -H h2 true; ssh h2 touch logout; wait $!`);
   });
 
   test('a ProxyCommand that takes longer than a direct connection may', async () => {
@@ -118,7 +120,7 @@ describe('ssh setups', { tags: bareHostsTags }, () => {
       `Host a\n HostName h2\n ConnectTimeout 120\n ${proxy}\nHost b\n HostName h3\n ${proxy}`,
     );
     const script =
-      'touch slow-a slow-b; dshctl up a >log & dsh -H b hostname; wait $!; dsh -q --wait -H a hostname';
+      'dshctl trust b >log; touch slow-a slow-b; dshctl up a >log & dsh -H b hostname; wait $!; dsh -q --wait -H a hostname';
     expect(await check(script)).toBe('h3\nh2');
   });
 

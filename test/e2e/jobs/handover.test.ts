@@ -160,8 +160,8 @@ describe('dsh --detach=NODE', {
     expectRefusal(`${setup}\ndsh -q --detach=h2 ${args}`, message),
   );
 
-  test('says how to add a host that is no node', () =>
-    expectRefusal('dsh --detach=pod true', /unknown node pod; .*run dshctl up pod$/));
+  test('suggests a node for a host that it cannot reach', () =>
+    expectRefusal('dsh --detach=h22 true', /^dsh: h22: .* \(did you mean h2\?\)$/));
 
   test('says that --localhost does not reach the laptop', async () => {
     const { status, stderr } = await run(`${PROJECT} follow --localhost=5432 true`);

@@ -86,6 +86,18 @@ describe('an upgrade', { tags: [...bareHostsTags, 'git-history'] }, () => {
     },
   );
 
+  test('cleans a job while the old job services are still running others', async () => {
+    await start(lastRelease);
+    await runIn('busy', 'dsh --detach sleep 600; dsh --detach=h2 sleep 600');
+    await runIn('done', 'remember dsh --detach=h2 true; dshctl wait $job');
+    await upgrade();
+    const { stdout, stderr } = await runIn(
+      'done',
+      'dshctl clean $job; dshctl jobs | grep -c running',
+    );
+    expect(stdout, stderr).toBe('deleted the snapshot of h2:2\n2\n');
+  });
+
   test('waits with a workspace until the commands of 0b923713 have left it', async () => {
     await start('0b923713');
     await runIn(

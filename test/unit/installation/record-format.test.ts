@@ -19,6 +19,9 @@ const fixtures = readdirSync(directory).flatMap((release) =>
 /** The fixtures that change their shape. The tests of `sync` and `handover` cover them. */
 const converted = ['0b923713/workspace', '0b923713/handover'];
 
+/** The members that a migration adds to each kind. */
+const added: Record<string, object> = { project: { grants: [] } };
+
 test('every kind of record is listed', () => {
   const args = ['-rhoE', '= defineRecordFormat[<(]', `${projectDirectory}/src`];
   const definitions = execFileSync('grep', args, { encoding: 'utf8' }).trim().split('\n');
@@ -32,7 +35,7 @@ test.each(fixtures.filter(({ release, kind }) => !converted.includes(`${release}
     const copy = `${createTemporaryDirectory()}/record`;
     copyFileSync(path, copy);
     write(copy, read(copy)!);
-    expect(JSON.parse(readFileSync(copy, 'utf8'))).toEqual({ ...stored, format });
+    expect(JSON.parse(readFileSync(copy, 'utf8'))).toEqual({ ...added[kind], ...stored, format });
   },
 );
 

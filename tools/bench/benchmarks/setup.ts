@@ -36,6 +36,7 @@ async function measureRound(session: UserSession) {
     Number((await session.run('cat /sys/class/net/eth0/statistics/tx_bytes')).stdout);
   const sshSeconds = await timeSeconds(session, 'ssh h2 true');
   const sentBefore = await countSentBytes();
+  await timeSeconds(session, 'dshctl trust h2');
   const firstUseSeconds = await timeSeconds(session, 'dsh -H h2 true');
   const sentMegabytes = ((await countSentBytes()) - sentBefore) / 1e6;
   await timeSeconds(session, 'dshctl uninstall');

@@ -63,6 +63,11 @@ export const risks = {
       'a directory that was never readable refuses',
       'the first command after an upgrade',
     ],
+    'e2e/security/trust': [
+      'is refused before the login',
+      'gets no secret from > --sync, which runs',
+      'needs no cluster',
+    ],
     'native/fs/server/decoder': ALL,
     'native/runner/fuzz': ALL,
     'native/transport/malicious-node': ALL,

@@ -36,6 +36,7 @@ To use your own machines, run this in the clone, with ~/.local/bin in your PATH:
 
   npm pack
   npm install -g --prefix ~/.local ./dsh-cluster-${DSH_VERSION}.tgz
+  dshctl trust HOST
   dsh -H HOST hostname
   dshctl up HOST...`;
 

@@ -138,7 +138,8 @@ export default function defineTests(lab: SocketLab): void {
     const script =
       'from peer import *; serve(listen("7001")); print(ask("7001"), os.path.exists("/.dsh"))';
     const input = `mount -t tmpfs none /mnt; cp peer.py /mnt; cd /mnt
-      /home/anna/.local/bin/dsh -n -e 'ssh -o StrictHostKeyChecking=accept-new -o HostName=h1' -H alias --localhost=caller python3 -c '${script}' 2>&1`;
+      export DSH_RSH='ssh -o StrictHostKeyChecking=accept-new -o HostName=h1'; /home/anna/.local/bin/dshctl trust alias >/dev/null
+      /home/anna/.local/bin/dsh -n -H alias --localhost=caller python3 -c '${script}' 2>&1`;
     expect(await lab.check('unshare -m sh -e', { user: 'root', input })).toBe('h1 True');
   });
 

@@ -55,7 +55,7 @@ export const refusals: SyncCase[] = [
   ...['pod', 'locked'].map(
     (host): SyncCase => [
       `a mount on ${host} offers --sync first`,
-      `dsh -H ${host} true; echo $?`,
+      `dshctl trust ${host} >&2; dsh -H ${host} true; echo $?; dshctl trust --remove ${host} >&2`,
       '125',
       /\); use dsh --sync, which needs no root, or /,
     ],

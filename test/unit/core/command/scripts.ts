@@ -46,7 +46,8 @@ export function play(script: Script): { result: string; log: string[] } {
 function format(value: object): string {
   if (Array.isArray(value)) return `[${value.join()}]`;
   const entries = Object.entries(value).filter(
-    ([key, each]) => each !== undefined && !['kind', 'destination', 'isLocal'].includes(key),
+    ([key, each]) =>
+      each !== undefined && !['kind', 'destination', 'membership', 'isLocal'].includes(key),
   );
   return entries.map(([, each]) => (typeof each === 'object' ? format(each) : each)).join(' ');
 }
@@ -95,7 +96,13 @@ export const events = {
   rolledBack: { type: 'rolled-back' },
   placed: (node: string): CommandEvent => ({
     type: 'placed',
-    placement: { kind: 'runner', node, destination: node, isLocal: node === 'home' },
+    placement: {
+      kind: 'runner',
+      node,
+      destination: node,
+      membership: 'live',
+      isLocal: node === 'home',
+    },
   }),
   failed: (kind: StartFailure['kind']): CommandEvent => ({
     type: 'start-failed',

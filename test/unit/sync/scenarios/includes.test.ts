@@ -24,6 +24,23 @@ describe('an included path', options, () => {
     expect(takeMessages(sync)).toBe('');
   });
 
+  test('reaches an untrusted host only after a command for that host has named it', async () => {
+    const sync = createProject('mkdir out; echo data >out/a');
+    const rented = { node: 'two', untrustedIdentity: 'root@first:22' };
+    await sync.run(':', INCLUDE);
+    await expect(sync.run(':', rented)).rejects.toThrow(
+      /add --include out; .* dshctl uninclude out$/,
+    );
+    expect(sync.shell('grep -rlx data nodes/two || :', sync.home)).toBe('');
+
+    await sync.run(':', { ...rented, ...INCLUDE });
+    expect(await sync.run('cat out/a', rented)).toBe('data');
+    const next = { ...rented, untrustedIdentity: 'root@second:22' };
+    await expect(sync.run(':', next)).rejects.toThrow('this host is not trusted');
+    await sync.run(':', { includedPaths: ['.'] });
+    await expect(sync.run(':', rented)).rejects.toThrow('add --include .;');
+  });
+
   test("keeps a deleted file in the node's trash", async () => {
     const sync = createProject('echo 1 >plain');
     await sync.run('mkdir -p out/d; echo 1 >out/d/a; echo 2 >out/b', INCLUDE);
