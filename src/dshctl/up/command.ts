@@ -75,7 +75,14 @@ async function setUpHosts(
 ): Promise<number> {
   const { dryRun: isDryRun, submitOnly: isSubmitOnly, json } = options;
   const { cluster, hosts } = await chooseCluster(destinations, options);
-  const results = await bringUp({ hosts, shell, cluster, isSubmitOnly, isDryRun });
+  const results = await bringUp({
+    hosts,
+    namedHosts: destinations,
+    shell,
+    cluster,
+    isSubmitOnly,
+    isDryRun,
+  });
   const failedNames = results.filter(({ isDone }) => !isDone).map(({ name }) => name);
   const succeeded = hosts.filter(({ name }) => !failedNames.includes(name));
   const isRunning =

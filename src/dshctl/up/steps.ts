@@ -16,10 +16,13 @@ import { type HostResult, type RunStep, withHostSteps } from './host-steps.ts';
 import { installOnHost } from './install.ts';
 import { type InstallPlan, planInstall, type ProbedHost, probeHost } from './preflight.ts';
 import { startDaemonOnHost } from './run-setup.ts';
+import { expectPinned } from './trust.ts';
 
 interface Plan {
   /** The hosts to set up, with the local one first. */
   readonly hosts: readonly Host[];
+  /** The hosts that the user has named, and so trusts whichever machines they are. */
+  readonly namedHosts?: readonly string[];
   readonly shell: RemoteShell;
   readonly cluster: ClusterConfig;
   /** The nodes to delete from every copy of the cluster file, even if their lines are hand-written. */
@@ -59,7 +62,7 @@ export function bringUp(plan: Plan): Promise<readonly HostResult[]> {
 }
 
 async function prepareHosts(
-  { hosts, shell, cluster, isDryRun }: Plan,
+  { hosts, namedHosts = [], shell, cluster, isDryRun }: Plan,
   runStep: RunStep,
 ): Promise<readonly PlannedHost[]> {
   const probed = await runStep(
@@ -70,6 +73,8 @@ async function prepareHosts(
   return runStep('installing dsh', probed, async (each) => {
     const { host } = each;
     rejectAlias(each, probed);
+    const isNamed = namedHosts.includes(host.name) || namedHosts.includes(host.destination);
+    if (!each.membership && !isNamed) await expectPinned(host, shell.argv);
     const install = planInstall(each, 'build');
     if (!isDryRun) {
       if (!host.isLocal) {

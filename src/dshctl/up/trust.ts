@@ -112,6 +112,16 @@ export async function pinNodes(hosts: readonly Host[], remoteShell: readonly str
   replacePins(remote, await pMap(remote, pin, { concurrency: CONNECTIONS_MAX }));
 }
 
+/** Throws if a node's destination no longer leads where `pinNodes` has found it. */
+export async function expectPinned({ name, destination }: Host, remoteShell: readonly string[]) {
+  const pin = (await readTrustList()).nodes.find((each) => each.destination === destination);
+  const { identity } = await identify({ destination, remoteShell });
+  if (!pin || pin.identity === identity) return;
+  throw new Error(
+    `it was ${pin.identity}, but now leads to ${identity}; to make that a node, run dshctl up ${name}; otherwise run dshctl down ${name}`,
+  );
+}
+
 /** Forgets what `pinNodes` has recorded. */
 export function unpinNodes(hosts: readonly Host[]): void {
   replacePins(hosts, []);

@@ -57,6 +57,9 @@ describe('trust', { tags: bareHostsTags }, () => {
       await check(`sed -i 's/HostName h3/HostName h2/' ~/.ssh/config`);
       await hosts.waitForNodes('h1');
       expect((await run('dsh -H vm true')).stderr).toMatch(REFUSAL);
+      expect((await run('dshctl up')).stdout).toMatch(/^vm +FAILED: it was ben@h3:22, but now/m);
+      expect(await sudo('h2', 'ls -A ~ben | grep -c config || :')).toBe('0');
+      expect(await check('dshctl up vm >/dev/null; dsh -H vm hostname')).toBe('h2');
     });
 
     test('ends when the trust is revoked, even for a running command', async () => {
@@ -68,9 +71,9 @@ describe('trust', { tags: bareHostsTags }, () => {
 
     test('cannot extend the list, which a nested dsh reads', async () => {
       await check('dshctl up h2; dshctl trust vm');
-      const nested = 'dsh -q -H h2 --allow ~/.ssh --node-dir /var/tmp';
+      const nested = 'dsh -q -H h2 --allow ~/.ssh';
       expect((await run(`${nested} dshctl trust h3`)).status).toBe(1);
-      expect(await check(`${nested} dshctl trust`)).toMatch(/^vm +ben@h3:22$/m);
+      expect(await check(`${nested} dsh -q -H vm hostname`)).toBe('h3');
     });
 
     test("lets a trusted host read a package manager's settings, but not change them", async () => {
@@ -81,28 +84,26 @@ describe('trust', { tags: bareHostsTags }, () => {
   });
 
   describe('an untrusted host gets no secret from', () => {
-    const api = (options: string) =>
-      `node -e 'require("/usr/local/lib/dsh").run("true", [], { host: "vm", ${options} }).catch((error) => { console.error(error.message); process.exit(125) })'`;
+    const api = `require("/usr/local/lib/dsh/dist/index.cjs").run("true", [], { host: "vm" })`;
+    const untrusted = /: not a trusted host/;
 
     test.each([
-      ['the mount', 'dsh -H vm cat ~/other/.env'],
-      ['--node-system', 'dsh --node-system --node-dir ~ -H vm true'],
-      ['--detach -H', 'dshctl wait $(dsh --detach -H vm true)'],
-      ['-e', `dsh -e 'ssh -l ben' -H h3 true`],
-      ['another remote shell', 'ln -s /usr/bin/ssh ~/enter; dsh -e ~/enter -H vm true'],
-      ['the API', api('')],
-      ['nested dsh', 'dshctl up h2; dsh -H h2 --allow ~/.ssh dsh -H vm true'],
-      ['dsh-make', `dshctl up; echo 'all:; dsh -H vm true' >Makefile; dsh-make`],
-      ['sbatch', 'dshctl up; /usr/local/lib/dsh/bin/slurm/sbatch -w vm --wrap true'],
-      ['dshctl doctor', 'dshctl up; dshctl doctor vm'],
-      ['dshctl logs', 'dshctl logs vm:1'],
-      ['a handover of the home directory', `cd; dsh --detach=vm true`],
-    ])('%s, which is refused', async (_, script) => {
+      ['the mount', 'dsh -H vm cat ~/other/.env', untrusted],
+      ['--node-system', 'dsh --node-system --node-dir ~ -H vm true', untrusted],
+      ['--detach -H', 'dsh --detach -H vm true', untrusted],
+      ['-e', `dsh -e 'ssh -l ben' -H h3 true`, /run: dshctl trust -e 'ssh -l ben' h3;/],
+      ['another remote shell', 'ln -s /usr/bin/ssh ~/enter; dsh -e ~/enter -H vm true', untrusted],
+      ['the API', `node -e '${api}'`, untrusted],
+      ['nested dsh', 'dshctl up h2; dsh -H h2 --allow ~/.ssh dsh -H vm true', untrusted],
+      ['dsh-make', `dshctl up; echo 'all:; dsh -H vm true' >Makefile; dsh-make`, untrusted],
+      ['sbatch', 'dshctl up; /usr/local/lib/dsh/bin/slurm/sbatch -w vm --wrap true', /\bvm\b/],
+      ['dshctl doctor', 'dshctl up; dshctl doctor vm', /unknown node vm/],
+      ['dshctl logs', 'dshctl logs vm:1', /vm: not a node/],
+      ['a handover of the home directory', 'cd; dsh --detach=vm true', /would copy all of/],
+    ])('%s, which is refused', async (_, script, message) => {
       const { status, stderr } = await run(script);
-      expect({ isRefused: status !== 0, logins: await countLogins() }, stderr).toEqual({
-        isRefused: true,
-        logins: 0,
-      });
+      expect(stderr).toMatch(message);
+      expect([status !== 0, await countLogins()]).toEqual([true, 0]);
     });
 
     test.each([
