@@ -16,10 +16,13 @@ export function defineHandover(program: Command): void {
       const { installStandalone } = await import('../up/standalone.ts');
       await installStandalone(destination, shell);
     });
-  program.command('__withdraw [ID...]', { hidden: true }).action(async (ids) => {
-    const { withdrawJobs } = await import('../up/standalone.ts');
-    await withdrawJobs(ids);
-  });
+  program
+    .command('__withdraw [ID...]', { hidden: true })
+    .option('--force')
+    .action(async (ids, options) => {
+      const { withdrawJobs } = await import('../up/standalone.ts');
+      await withdrawJobs(ids, options);
+    });
 }
 
 function defineFetch(program: Command): void {

@@ -5,12 +5,13 @@ import {
   locateStandaloneSocket,
 } from '../../clients/daemon/standalone.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
-import { formatId } from '../../core/detached/job.ts';
+import { formatId, isTaskFinished } from '../../core/detached/job.ts';
 import { STANDALONE_CLUSTER_ID } from '../../core/names.ts';
 import { listMemberships } from '../../installation/membership.ts';
 import { withSharedConnections } from '../../ssh/shared-connections.ts';
 import { findDaemons, stopDaemons } from '../setup/processes.ts';
 import { stopCommands } from '../setup/stop-user-cluster.ts';
+import { refuseToKillJobs } from './down.ts';
 import { installOnHost } from './install.ts';
 import { planInstall, probeHost } from './preflight.ts';
 
@@ -30,10 +31,15 @@ export function installStandalone(destination: string, argv: readonly string[]):
  * Implements `dshctl __withdraw`, which `dshctl uninstall` runs on a host. Cancels the caller's
  * handed-over jobs, and erases their environments. Then stops the standalone daemon, unless other
  * callers on this account have jobs left.
+ *
+ * @throws If one of the jobs is unfinished, unless `force` is set.
  */
-export async function withdrawJobs(numbers: readonly string[]): Promise<void> {
+export async function withdrawJobs(numbers: readonly string[], { force = false }): Promise<void> {
   const jobs = await callJobService({ op: 'list', ids: numbers });
-  const ids = jobs.filter(({ hasSnapshot }) => hasSnapshot).map(formatId);
+  const own = jobs.filter(({ hasSnapshot }) => hasSnapshot);
+  const unfinished = own.filter(({ tasks }) => !tasks.every(isTaskFinished));
+  if (!force) refuseToKillJobs(unfinished.map(formatId));
+  const ids = own.map(formatId);
   await callJobService({ op: 'change', ids, change: 'cancel' });
   await callJobService({ op: 'wait', ids, until: 'finished' });
   await callJobService({ op: 'erase', ids });

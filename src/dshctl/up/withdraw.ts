@@ -18,7 +18,7 @@ interface Target {
 /** Returns the IDs of the unfinished jobs on standalone hosts, which no inspection of a node finds. */
 export async function listUnfinishedStandaloneJobs(): Promise<string[]> {
   const jobs = await callJobService({ op: 'list', pollWaitMs: POLL_WAIT_MS });
-  // A host that does not respond is reported when it is to be cleaned up.
+  // A host that has not responded in time makes this check itself.
   return jobs
     .filter(({ source, tasks }) => source?.destination && !tasks[0]!.disconnectedMs)
     .map(formatId);
@@ -43,7 +43,8 @@ export async function withdraw(
     if (isReachable) ids.push(String(job.id));
   }
   if (ids.length === 0 && !isStandalone) return;
-  const command = dshctlCommand(host.name, ['__withdraw', ...ids], isStandalone);
+  const args = ['__withdraw', ...(isForced ? ['--force'] : []), ...ids];
+  const command = dshctlCommand(host.name, args, isStandalone);
   const result = await runOnHost(host, shell, command);
   if (result.status !== NOT_FOUND_STATUS) expectSuccess(result);
 }
