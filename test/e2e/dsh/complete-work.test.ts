@@ -7,5 +7,5 @@ import { bareHostsTags, useBareHosts } from '../../fixtures/bare-hosts.ts';
 import { includeTopics } from '../../fixtures/topics.ts';
 
 describe('complete work', { tags: bareHostsTags }, () => {
-  includeTopics(`${import.meta.dirname}/complete-work`, useBareHosts());
+  includeTopics(`${import.meta.dirname}/complete-work`, useBareHosts({ areTrusted: true }));
 });

@@ -5,12 +5,12 @@ import { bareHostsTags, useBareHosts } from '../../fixtures/bare-hosts.ts';
 const ROOT = '/home/anna/.local/share/dsh-storage';
 const REMOVAL = `to delete it, run dshctl clean 'h2:${ROOT}/h2/ID'`;
 const CREATED = `dsh: h2: created storage for /home/anna/p/build; ${REMOVAL}`;
-const prelude = `mkdir -p p; cd p; dshctl trust h2 h3 >/dev/null
+const prelude = `mkdir -p p; cd p
   on() { dsh -H h2 --node-dir "$@"; }
   clean_storage() { eval "$(dshctl clean | sed 's/.*to delete it, run //')"; }`;
 
 describe('a missing --node-dir', { tags: bareHostsTags }, () => {
-  const hosts = useBareHosts({ hasNodejs: false });
+  const hosts = useBareHosts({ hasNodejs: false, areTrusted: true });
 
   /** Runs a script in ~/p, and returns the lines of its output. */
   async function run(script: string): Promise<string[]> {

@@ -1,11 +1,10 @@
 /** Tests `dsh -H` without a cluster, on hosts that have neither dsh nor Node.js. */
-import { beforeEach, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { bareHostsTags, useBareHosts } from '../../fixtures/bare-hosts.ts';
 
 describe('the first use of a host', { tags: bareHostsTags }, () => {
-  const hosts = useBareHosts({ hasNodejs: false });
+  const hosts = useBareHosts({ hasNodejs: false, areTrusted: true });
   const { check, run, sudo } = hosts;
-  beforeEach(() => check('dshctl trust h2'));
   const listInstalled = (): Promise<string> =>
     check('ls /var/tmp/dsh-$UID/lib 2>/dev/null || :', 'h2');
   const ONE_RUNNER = /^dsh-runner-\w{12}$/;

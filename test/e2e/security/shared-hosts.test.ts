@@ -7,5 +7,5 @@ import { bareHostsTags, useBareHosts } from '../../fixtures/bare-hosts.ts';
 import { includeTopics } from '../../fixtures/topics.ts';
 
 describe('on shared hosts', { tags: bareHostsTags }, () => {
-  includeTopics(`${import.meta.dirname}/shared-hosts`, useBareHosts());
+  includeTopics(`${import.meta.dirname}/shared-hosts`, useBareHosts({ areTrusted: true }));
 });
