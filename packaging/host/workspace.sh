@@ -122,7 +122,7 @@ is_idle() { flock -n 7 7>>"$lock"; }
 # Removes all temporary files. The rsync of a killed upload may still be writing. The next call then removes the rest.
 remove_uploads() { rm -rf "$storage"/incoming.* "$storage"/sort?????? 2>/dev/null || :; }
 
-# Prints how the sorted output of a script differs from last time, for src/sync/listing-cache.ts. Takes the listing's
+# Prints how the sorted output of a script differs from last time, for src/sync/node/listing-cache.ts. Takes the listing's
 # name, the hashes of the caller's copy and of the script, and the script itself if it is new. Prints the new hash,
 # whether the difference is from that copy or from nothing, the removed fields, and each added one after a tab. Prints
 # nothing if the script is unknown, or the disk is full.

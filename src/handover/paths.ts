@@ -7,7 +7,7 @@ import { isOnContainerDisk } from '../os/mounts/container-disk.ts';
 import { getLocalMounts } from '../os/mounts/local-mounts.ts';
 import { findMount, findServerPath } from '../os/mounts/mount-table.ts';
 import { isWritable } from '../os/read-files.ts';
-import { findRealPath } from '../project/listing.ts';
+import { findRealPath } from '../project/files/listing.ts';
 import { findProgram } from '../os/processes/program-search.ts';
 
 /** The attributes by which two nodes can tell that they have the same file. */

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { orUndefined } from '../core/result.ts';
 import { runProgram } from '../os/processes/child-process.ts';
 import { findProgram } from '../os/processes/program-search.ts';
-import { findRealPath } from '../project/listing.ts';
+import { findRealPath } from '../project/files/listing.ts';
 
 /** The description that an interpreter gives of itself. */
 export interface Python {

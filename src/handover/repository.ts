@@ -5,10 +5,10 @@
 import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { AccessCheck } from '../export-policy/path-access.ts';
-import { joinRecords, listGit, runGit } from '../project/git.ts';
-import { listAncestors, readEntry } from '../project/listing.ts';
-import { listOmitted } from '../project/selection.ts';
-import type { Tree } from '../project/tree.ts';
+import { joinRecords, listGit, runGit } from '../project/files/git.ts';
+import { listAncestors, readEntry } from '../project/files/listing.ts';
+import { listOmitted } from '../project/copy/selection.ts';
+import type { Tree } from '../project/copy/tree.ts';
 
 /** An entry of the index, or of HEAD's tree. */
 interface GitEntry {

@@ -7,10 +7,15 @@ import type { Request } from '../core/wire/request.ts';
 import { type AccessCheck, loadAccessCheck } from '../export-policy/path-access.ts';
 import { findProgram } from '../os/processes/program-search.ts';
 import { listNames } from '../os/read-files.ts';
-import { findRealPath, hashValue, listTree } from '../project/listing.ts';
-import { findAlias, findProjectRoot, type Selection, selectProject } from '../project/selection.ts';
-import { checkSizeLimit } from '../project/size-limit.ts';
-import { createTree, type Tree } from '../project/tree.ts';
+import { findRealPath, hashValue, listTree } from '../project/files/listing.ts';
+import {
+  findAlias,
+  findProjectRoot,
+  type Selection,
+  selectProject,
+} from '../project/copy/selection.ts';
+import { checkSizeLimit } from '../project/copy/size-limit.ts';
+import { createTree, type Tree } from '../project/copy/tree.ts';
 import { isSystemPath, listExecutables } from './paths.ts';
 import { inspectPython, type Python, readActivatedPrefix } from './python.ts';
 

@@ -6,17 +6,17 @@ import { createAccessCheck } from '../export-policy/path-access.ts';
 import { recordDataHome } from '../installation/data-home.ts';
 import { isWorkspace } from '../installation/node-storage.ts';
 import { listUsedHosts, recordUsedHost } from '../installation/used-hosts.ts';
-import { findAlias, findProjectRoot } from '../project/selection.ts';
-import type { CommandContext } from './comparison.ts';
-import { checkProjectSize, readFileSet, selectFiles } from './file-set.ts';
+import { findAlias, findProjectRoot } from '../project/copy/selection.ts';
+import type { CommandContext } from './compare/comparison.ts';
+import { checkProjectSize, readFileSet, selectFiles } from './compare/file-set.ts';
 import { rememberIncludes, resolveIncluded } from './includes.ts';
-import { ListingCache } from './listing-cache.ts';
-import { readProjectRecord } from './project-record.ts';
+import { ListingCache } from './node/listing-cache.ts';
+import { readProjectRecord } from './state/project-record.ts';
 import type { PreparedWorkspace, Reporter, SyncRequest } from './protocol.ts';
-import { startListing } from './remote-listing.ts';
-import { locateListingCache, locateWorkspaceRecord } from './state-paths.ts';
+import { startListing } from './node/remote-listing.ts';
+import { locateListingCache, locateWorkspaceRecord } from './state/state-paths.ts';
 import { collectResults, prepareWorkspace } from './synchronize.ts';
-import { createWorkspace, type NodeAccess, reopenWorkspace } from './workspace.ts';
+import { createWorkspace, type NodeAccess, reopenWorkspace } from './node/workspace.ts';
 
 /** Prepares a workspace, or fetches the results from a prepared one. Throws a one-line error. */
 export async function handleRequest(

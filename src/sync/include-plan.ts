@@ -1,6 +1,6 @@
 /** Decides which paths stay included in a project's commands. This file touches no filesystem. */
 import { isWithin } from '../core/text/path.ts';
-import type { Include, ProjectRecord } from './project-record.ts';
+import type { Include, ProjectRecord } from './state/project-record.ts';
 
 /** The status of a path in the project. `link` also covers a path that leads through one. */
 export type PathStatus = 'present' | 'missing' | 'link';

@@ -3,10 +3,10 @@ import { join, relative, resolve } from 'node:path';
 import { formatNames } from '../core/text/name-list.ts';
 import { quoteIfNeeded } from '../core/text/shell-command.ts';
 import { randomName } from '../os/random-name.ts';
-import { isForbiddenName } from '../project/fetchable.ts';
-import { findRealPath, isBytecode, listAncestors, readEntry } from '../project/listing.ts';
+import { isForbiddenName } from '../project/files/fetchable.ts';
+import { findRealPath, isBytecode, listAncestors, readEntry } from '../project/files/listing.ts';
 import { listDropped, type PathStatus, planGrants, planIncludes } from './include-plan.ts';
-import { type Include, readProjectRecord, updateProjectRecord } from './project-record.ts';
+import { type Include, readProjectRecord, updateProjectRecord } from './state/project-record.ts';
 import type { Reporter, SyncRequest } from './protocol.ts';
 
 /**

@@ -7,9 +7,9 @@ import { readLines } from '../os/streams/line-splitter.ts';
 import { printLine } from '../os/streams/print.ts';
 import { findBug, formatStack } from '../os/system-error.ts';
 import { handleRequest } from './handle-request.ts';
-import { createPeer } from './peer.ts';
+import { createPeer } from './node/peer.ts';
 import type { PreparedWorkspace, Reporter, SyncEvent, SyncRequest } from './protocol.ts';
-import { NodeError, startShellSession } from './shell-session.ts';
+import { NodeError, startShellSession } from './node/shell-session.ts';
 
 // By default, the heap grows to four times the live data, which doubles the peak for a large project.
 setFlagsFromString('--heap-growing-percent=20');

@@ -4,16 +4,21 @@ import { basename, dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { buildHostScript } from '../installation/installation.ts';
-import { findRejection } from '../project/base.ts';
-import { isForbiddenName } from '../project/fetchable.ts';
-import { type Entry, isBytecode, readDigest, readReachableEntry } from '../project/listing.ts';
+import { findRejection } from '../project/files/base.ts';
+import { isForbiddenName } from '../project/files/fetchable.ts';
+import {
+  type Entry,
+  isBytecode,
+  readDigest,
+  readReachableEntry,
+} from '../project/files/listing.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
-import { removeListings } from './listing-cache.ts';
-import { migrateTrash } from './migration.ts';
-import { removeRecord, type SyncRecord, withSyncRecord } from './record.ts';
-import { parseListing, readRemoteDigests } from './remote-listing.ts';
-import { type ShellSession, startShellSession } from './shell-session.ts';
-import { locateListingCache, locateTrash } from './state-paths.ts';
+import { removeListings } from './node/listing-cache.ts';
+import { migrateTrash } from './compare/migration.ts';
+import { removeRecord, type SyncRecord, withSyncRecord } from './state/record.ts';
+import { parseListing, readRemoteDigests } from './node/remote-listing.ts';
+import { type ShellSession, startShellSession } from './node/shell-session.ts';
+import { locateListingCache, locateTrash } from './state/state-paths.ts';
 
 /** The outcome of deleting a storage. */
 export interface StorageRemoval {

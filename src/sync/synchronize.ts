@@ -4,21 +4,21 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { formatNames } from '../core/text/name-list.ts';
 import { formatSize } from '../core/text/quantity.ts';
 import { describeRemoval } from '../installation/node-storage.ts';
-import { sumSizes } from '../project/listing.ts';
-import { describeOmitted } from '../project/selection.ts';
-import type { CommandContext, Comparison } from './comparison.ts';
-import { reportUnresolved } from './conflicts.ts';
-import { fetchChanges } from './fetch.ts';
-import { checkProjectSize, type FileSet, type LocalFiles } from './file-set.ts';
+import { sumSizes } from '../project/files/listing.ts';
+import { describeOmitted } from '../project/copy/selection.ts';
+import type { CommandContext, Comparison } from './compare/comparison.ts';
+import { reportUnresolved } from './state/conflicts.ts';
+import { fetchChanges } from './fetch/fetch.ts';
+import { checkProjectSize, type FileSet, type LocalFiles } from './compare/file-set.ts';
 import { hasInclude, isIncluded } from './include-plan.ts';
-import { checkMigratable, migrateTrash } from './migration.ts';
+import { checkMigratable, migrateTrash } from './compare/migration.ts';
 import type { StartState } from './protocol.ts';
-import { saveRecord, type SyncRecord, withSyncRecord } from './record.ts';
-import { detectRestore, recoverRecord } from './recovery.ts';
-import { type ListingStart, listWorkspace } from './remote-listing.ts';
-import { clearUnfetched, reportUnfetched } from './unfetched.ts';
-import { sendChanges } from './upload.ts';
-import type { Workspace } from './workspace.ts';
+import { saveRecord, type SyncRecord, withSyncRecord } from './state/record.ts';
+import { detectRestore, recoverRecord } from './compare/recovery.ts';
+import { type ListingStart, listWorkspace } from './node/remote-listing.ts';
+import { clearUnfetched, reportUnfetched } from './state/unfetched.ts';
+import { sendChanges } from './upload/upload.ts';
+import type { Workspace } from './node/workspace.ts';
 
 /** One command's view of its project. */
 export interface Project<Files extends FileSet = FileSet> extends CommandContext {

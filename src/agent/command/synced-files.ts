@@ -1,7 +1,7 @@
 /** Gives a command of `dsh --sync` its files, by running `src/sync` before and after it. */
 import type { StartFailure } from '../../core/command/command-state.ts';
 import { DELAY_NOTICE_MS } from '../../core/command/traffic.ts';
-import { softwareVariables } from '../../core/software-variables.ts';
+import { softwareVariables } from '../../project/copy/variables.ts';
 import {
   decodeCommandFields,
   editCommandText,
@@ -12,7 +12,7 @@ import { readCommandContext } from '../../export-policy/command-grants.ts';
 import { relocate } from '../../handover/node/relocation.ts';
 import { readLocalMounts } from '../../os/mounts/local-mounts.ts';
 import type { PreparedWorkspace, Reporter, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
-import { markUnfetched } from '../../sync/unfetched.ts';
+import { markUnfetched } from '../../sync/state/unfetched.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { findCommandRules } from '../filesystem/session/command-rules.ts';
 import { logIfBug } from '../log.ts';

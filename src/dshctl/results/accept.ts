@@ -1,8 +1,8 @@
-/** Implements `dshctl accept`. `src/sync/accept.ts` does the work. */
+/** Implements `dshctl accept`. `src/sync/fetch/accept.ts` does the work. */
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic, printLines } from '../../cli/output.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
-import { acceptResults } from '../../sync/accept.ts';
+import { acceptResults } from '../../sync/fetch/accept.ts';
 
 /** Installs the results of a conflict in their project, and returns the exit status. */
 export async function accept(directory: string): Promise<number> {

@@ -15,9 +15,9 @@ import {
 } from '../../handover/caller/records.ts';
 import { listResults, loadBase } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
-import { findRemoteChanges } from '../../project/base.ts';
-import type { Entry } from '../../project/listing.ts';
-import { readLocalDigest } from '../../project/target.ts';
+import { findRemoteChanges } from '../../project/files/base.ts';
+import type { Entry } from '../../project/files/listing.ts';
+import { readLocalDigest } from '../../project/receive/target.ts';
 import { selectRecordIds } from './record-ids.ts';
 import { isStorageName, removeStorage } from './storage.ts';
 

@@ -1,4 +1,4 @@
-/** Implements `dshctl fetch`. `src/project/receive.ts` does the work. */
+/** Implements `dshctl fetch`. `src/project/receive/receive.ts` does the work. */
 import { existsSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { dshctlStatuses, exitError } from '../../cli/exit-status.ts';
@@ -21,25 +21,25 @@ import {
 import { type JobResults, listResults, loadBase } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { describeError } from '../../os/system-error.ts';
-import { findRemoteChanges, serializeBase } from '../../project/base.ts';
-import { InstallError } from '../../project/install.ts';
+import { findRemoteChanges, serializeBase } from '../../project/files/base.ts';
+import { InstallError } from '../../project/receive/install.ts';
 import {
   groupByReason,
   type InstallStep,
   keepLargerFiles,
   selectEntries,
-} from '../../project/install-plan.ts';
-import { type Entry, findRealPath, readEntry, sumSizes } from '../../project/listing.ts';
-import { describeDeferred, describeShrunk, receiveResults } from '../../project/receive.ts';
+} from '../../project/receive/install-plan.ts';
+import { type Entry, findRealPath, readEntry, sumSizes } from '../../project/files/listing.ts';
+import { describeDeferred, describeShrunk, receiveResults } from '../../project/receive/receive.ts';
 import {
   createResultsDirectory,
   hasIgnoreFile,
   IGNORE_FILE_NAME,
   readDirectoryInode,
   RESULTS_PARENT_NAME,
-} from '../../project/results-directory.ts';
-import { InterruptedError } from '../../project/rsync.ts';
-import { PROTECTED_REASON, readLocalEntry } from '../../project/target.ts';
+} from '../../project/copy/results-directory.ts';
+import { InterruptedError } from '../../project/files/rsync.ts';
+import { PROTECTED_REASON, readLocalEntry } from '../../project/receive/target.ts';
 import { withoutTaskSuffix } from '../jobs/job-id.ts';
 import { selectRecordIds } from './record-ids.ts';
 

@@ -6,7 +6,7 @@ import { cleanText } from '../../core/text/clean-text.ts';
 import { isWithin } from '../../core/text/path.ts';
 import { isIncluded } from '../../sync/include-plan.ts';
 import { findProjectName } from '../../sync/includes.ts';
-import { listProjectRecords, updateProjectRecord } from '../../sync/project-record.ts';
+import { listProjectRecords, updateProjectRecord } from '../../sync/state/project-record.ts';
 
 /** Stops including some paths, or lists the included ones if there are none. Returns the exit status. */
 export function uninclude(paths: readonly string[]): number {

@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { orUndefined } from '../../core/result.ts';
 import { quoteIfNeeded } from '../../core/text/shell-command.ts';
-import { runGit } from '../../project/git.ts';
+import { runGit } from '../../project/files/git.ts';
 import type { HandoverRecord } from './record-format.ts';
 import { toFileName } from './records.ts';
 import type { HandoverSession } from './session.ts';

@@ -5,7 +5,7 @@ import { isWithin } from '../../core/text/path.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { resolveAllowedPath } from '../../export-policy/path-access.ts';
 import { listDataHomes, recordDataHome } from '../../installation/data-home.ts';
-import { describeOmitted } from '../../project/selection.ts';
+import { describeOmitted } from '../../project/copy/selection.ts';
 import type { Handover } from '../node/job.ts';
 import { identify } from '../paths.ts';
 import { nameEnvironments, type Snapshot } from '../snapshot.ts';

@@ -8,10 +8,10 @@ import {
   serializeBase,
   storedBaseSchema,
   updateBase,
-} from '../../project/base.ts';
-import { deliverySchema, recordDelivery } from '../../project/deliveries.ts';
-import { DIRECTORY_DIGEST, listAllAncestors } from '../../project/listing.ts';
-import { readDirectoryInode } from '../../project/results-directory.ts';
+} from '../../project/files/base.ts';
+import { deliverySchema, recordDelivery } from '../../project/files/deliveries.ts';
+import { DIRECTORY_DIGEST, listAllAncestors } from '../../project/files/listing.ts';
+import { readDirectoryInode } from '../../project/copy/results-directory.ts';
 
 /** The record of what has been transferred for a snapshot, in both directions. */
 export type HandoverRecord = Infer<typeof recordSchema>;

@@ -6,8 +6,8 @@ import {
   parseBase,
   type StoredBase,
   updateBase,
-} from '../../project/base.ts';
-import { findLinkProblem } from '../../project/fetchable.ts';
+} from '../../project/files/base.ts';
+import { findLinkProblem } from '../../project/files/fetchable.ts';
 import {
   DIRECTORY_DIGEST,
   type Entry,
@@ -15,10 +15,10 @@ import {
   isBytecode,
   listAllAncestors,
   listAncestors,
-} from '../../project/listing.ts';
-import type { Source } from '../../project/receive.ts';
-import { receiveFiles } from '../../project/rsync.ts';
-import { readLocalDigest, readLocalEntry, settleDownloads } from '../../project/target.ts';
+} from '../../project/files/listing.ts';
+import type { Source } from '../../project/receive/receive.ts';
+import { receiveFiles } from '../../project/files/rsync.ts';
+import { readLocalDigest, readLocalEntry, settleDownloads } from '../../project/receive/target.ts';
 import type { HandoverRecord, SubmittedFile } from './record-format.ts';
 import type { HandoverSession } from './session.ts';
 

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { findProgram, searchPath } from '../../os/processes/program-search.ts';
 import { listNames } from '../../os/read-files.ts';
-import { findRealPath } from '../../project/listing.ts';
+import { findRealPath } from '../../project/files/listing.ts';
 import type { SearchPath } from '../node/job-environment.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { isBelow, type Locator } from './locations.ts';

@@ -14,7 +14,7 @@ import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { unsigned } from '../../core/schema.ts';
 import type { Launch } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
-import { findProjectRoot } from '../../project/selection.ts';
+import { findProjectRoot } from '../../project/copy/selection.ts';
 import { LoginError } from '../../ssh/filtered-login.ts';
 import type { Handover } from '../node/job.ts';
 import { planSnapshot, type Snapshot } from '../snapshot.ts';

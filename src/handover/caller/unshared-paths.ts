@@ -7,7 +7,7 @@ import { isWithin } from '../../core/text/path.ts';
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { searchPath } from '../../os/processes/program-search.ts';
-import { findRealPath } from '../../project/listing.ts';
+import { findRealPath } from '../../project/files/listing.ts';
 import { type Moves, relocatePath, toAlternatives } from '../node/relocation.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { isNodeVariable } from '../variables.ts';

@@ -6,10 +6,16 @@ import { join } from 'node:path';
 import { formatSize } from '../../core/text/quantity.ts';
 import type { AccessCheck } from '../../export-policy/path-access.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
-import { type Entry, hashValue, listTree, readDigest, sumSizes } from '../../project/listing.ts';
-import { InterruptedError, sendFiles } from '../../project/rsync.ts';
-import { readSizeLimitBytes, sumTreeSizes } from '../../project/size-limit.ts';
-import { selectSendable, type Tree } from '../../project/tree.ts';
+import {
+  type Entry,
+  hashValue,
+  listTree,
+  readDigest,
+  sumSizes,
+} from '../../project/files/listing.ts';
+import { InterruptedError, sendFiles } from '../../project/files/rsync.ts';
+import { readSizeLimitBytes, sumTreeSizes } from '../../project/copy/size-limit.ts';
+import { selectSendable, type Tree } from '../../project/copy/tree.ts';
 import { logIfHandoverBug } from '../error-log.ts';
 import type { Moves } from '../node/relocation.ts';
 import type { Copy } from '../node/store.ts';

@@ -1,5 +1,5 @@
 /** Adds the project's inactive virtualenvs to a snapshot, because a script may activate one. */
-import { findRealPath } from '../../project/listing.ts';
+import { findRealPath } from '../../project/files/listing.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { logIfHandoverBug } from '../error-log.ts';
 import { isSystemPath } from '../paths.ts';

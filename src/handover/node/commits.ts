@@ -1,6 +1,6 @@
 /** Finds the commits that a job has made in the repository of its snapshot (`../repository.ts`). */
 import { existsSync, readdirSync } from 'node:fs';
-import { runGit } from '../../project/git.ts';
+import { runGit } from '../../project/files/git.ts';
 import { logIfHandoverBug } from '../error-log.ts';
 
 /** The commits from which all new ones can be reached, or why that cannot be told. */

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync }
 import { dirname } from 'node:path';
 import { runProcessSync } from '../../os/processes/child-process.ts';
 import { fromBytes, toByteString } from '../../os/processes/process-attributes.ts';
-import type { Tree } from '../../project/tree.ts';
+import type { Tree } from '../../project/copy/tree.ts';
 
 /** The mappings from the caller's directories to their copies. */
 export type Moves = readonly (readonly [from: string, to: string])[];

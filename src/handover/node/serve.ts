@@ -18,7 +18,7 @@ import { listNumericNames, readLink, readText } from '../../os/read-files.ts';
 import { readLines } from '../../os/streams/line-splitter.ts';
 import { printLine } from '../../os/streams/print.ts';
 import { printJson } from '../../cli/output.ts';
-import { listTree, readDigest, readDigests } from '../../project/listing.ts';
+import { listTree, readDigest, readDigests } from '../../project/files/listing.ts';
 import { logHandoverError, logIfHandoverBug } from '../error-log.ts';
 import { identify } from '../paths.ts';
 import { greeting, HANDOVER_VERSION, parseGreeting } from '../protocol.ts';

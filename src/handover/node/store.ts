@@ -35,8 +35,8 @@ import { defineRecordFormat } from '../../installation/record-format.ts';
 import { hasAccess, isWritable, listIfExists } from '../../os/read-files.ts';
 import { describeReason, ignoreMissing } from '../../os/system-error.ts';
 import { removeTree } from '../../os/write-files.ts';
-import { isInRepository } from '../../project/git.ts';
-import { type Entry, hashValue, listTree } from '../../project/listing.ts';
+import { isInRepository } from '../../project/files/git.ts';
+import { type Entry, hashValue, listTree } from '../../project/files/listing.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 import { lockFile, syncFilesystem, tryLockFile } from '../../os/blocking-calls.ts';
 

@@ -1,6 +1,6 @@
 /** Tests which updates wait while a file is being written. */
 import { expect, test } from 'vitest';
-import { type FileUpdate, selectDeferred } from '../../../src/project/deferral.ts';
+import { type FileUpdate, selectDeferred } from '../../../src/project/receive/deferral.ts';
 
 test.each([
   { effect: 'create', isChanging: false, alone: false, besideTorn: false },

@@ -5,8 +5,8 @@ import {
   keepLargerFiles,
   type Listings,
   planInstallation,
-} from '../../../src/project/install-plan.ts';
-import type { Entry } from '../../../src/project/listing.ts';
+} from '../../../src/project/receive/install-plan.ts';
+import type { Entry } from '../../../src/project/files/listing.ts';
 import { parseTree, toBase } from '../../fixtures/tree-notation.ts';
 
 function createEntry(name: string, kind: Entry['kind'] = 'file', version = ''): Entry {

@@ -1,12 +1,17 @@
 /** Tests that an installation stays safe when the target changes after it was listed. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { parseBase } from '../../../src/project/base.ts';
-import { performSteps } from '../../../src/project/install.ts';
-import { planInstallation } from '../../../src/project/install-plan.ts';
-import { type Entry, listTree, readDigest, readDigests } from '../../../src/project/listing.ts';
-import { locateStaging } from '../../../src/project/staging.ts';
-import { listTarget } from '../../../src/project/target.ts';
+import { parseBase } from '../../../src/project/files/base.ts';
+import { performSteps } from '../../../src/project/receive/install.ts';
+import { planInstallation } from '../../../src/project/receive/install-plan.ts';
+import {
+  type Entry,
+  listTree,
+  readDigest,
+  readDigests,
+} from '../../../src/project/files/listing.ts';
+import { locateStaging } from '../../../src/project/receive/staging.ts';
+import { listTarget } from '../../../src/project/receive/target.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 const files: Entry[] = ['d/a', 'd/b'].map((name) => ({ name, kind: 'file', size: 4, version: '' }));

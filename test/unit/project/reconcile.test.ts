@@ -6,8 +6,8 @@ import {
   parseBase,
   type Rejection,
   updateBase,
-} from '../../../src/project/base.ts';
-import { type Listing, reconcile } from '../../../src/project/reconcile.ts';
+} from '../../../src/project/files/base.ts';
+import { type Listing, reconcile } from '../../../src/project/files/reconcile.ts';
 import { parseTree, toBase } from '../../fixtures/tree-notation.ts';
 
 interface Options {

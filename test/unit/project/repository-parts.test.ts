@@ -1,7 +1,7 @@
 /** Tests which results are refused because they would complete a repository. */
 import { expect, test } from 'vitest';
-import type { InstallStep } from '../../../src/project/install-plan.ts';
-import { findRepositoryParts } from '../../../src/project/repository-parts.ts';
+import type { InstallStep } from '../../../src/project/receive/install-plan.ts';
+import { findRepositoryParts } from '../../../src/project/receive/repository-parts.ts';
 import { parseTree } from '../../fixtures/tree-notation.ts';
 
 test.each([

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { realpathSync, writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { createResultsDirectory } from '../../../src/project/results-directory.ts';
-import { selectProject } from '../../../src/project/selection.ts';
+import { createResultsDirectory } from '../../../src/project/copy/results-directory.ts';
+import { selectProject } from '../../../src/project/copy/selection.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 describe.each([

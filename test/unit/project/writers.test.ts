@@ -1,6 +1,6 @@
 /** Tests how writers are matched with a project's files. The texts are those of Linux's /proc. */
 import { expect, test } from 'vitest';
-import { matchWriters, parseWritableInodes } from '../../../src/project/writers.ts';
+import { matchWriters, parseWritableInodes } from '../../../src/project/files/writers.ts';
 
 test.for([
   ['its own path', '7/fd/3', '/p/log', { openNames: ['log'] }],

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { keepsIgnoring } from '../../../src/sync/ignore-rules.ts';
+import { keepsIgnoring } from '../../../src/sync/fetch/ignore-rules.ts';
 import { type PathStatus, planIncludes, selectRefetched } from '../../../src/sync/include-plan.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 

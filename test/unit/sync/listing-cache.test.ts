@@ -3,11 +3,11 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { readFileSet } from '../../../src/sync/file-set.ts';
-import { ListingCache } from '../../../src/sync/listing-cache.ts';
-import { listWorkspace, startListing } from '../../../src/sync/remote-listing.ts';
-import { type ShellSession, startShellSession } from '../../../src/sync/shell-session.ts';
-import { reopenWorkspace } from '../../../src/sync/workspace.ts';
+import { readFileSet } from '../../../src/sync/compare/file-set.ts';
+import { ListingCache } from '../../../src/sync/node/listing-cache.ts';
+import { listWorkspace, startListing } from '../../../src/sync/node/remote-listing.ts';
+import { type ShellSession, startShellSession } from '../../../src/sync/node/shell-session.ts';
+import { reopenWorkspace } from '../../../src/sync/node/workspace.ts';
 import { LocalSync, type SyncOptions, useLocalSync } from '../../fixtures/local-sync.ts';
 
 const RUNS = Number(process.env['DSH_TEST_SYNC_RUNS'] ?? 25);

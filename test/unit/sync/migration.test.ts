@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { StoredBase } from '../../../src/project/base.ts';
-import { workspaceFormat } from '../../../src/sync/record-format.ts';
+import type { StoredBase } from '../../../src/project/files/base.ts';
+import { workspaceFormat } from '../../../src/sync/state/record-format.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
 

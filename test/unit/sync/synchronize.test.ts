@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PreparedWorkspace } from '../../../src/sync/protocol.ts';
-import type { ShellSession } from '../../../src/sync/shell-session.ts';
+import type { ShellSession } from '../../../src/sync/node/shell-session.ts';
 import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
 import {
   applyEdit,

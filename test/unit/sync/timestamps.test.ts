@@ -1,14 +1,14 @@
 /** Tests which modification times copied files get. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseBase } from '../../../src/project/base.ts';
+import { parseBase } from '../../../src/project/files/base.ts';
 import {
   type Anchor,
   listAnchors,
   type NewTime,
   parseMtimeMs,
   planTimes,
-} from '../../../src/sync/timestamps.ts';
+} from '../../../src/sync/compare/timestamps.ts';
 
 const NOW_MS = 9000;
 /** The receiver's clock is 1000 ms ahead. */

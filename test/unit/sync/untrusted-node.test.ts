@@ -1,6 +1,6 @@
 /** Tests that a node which runs any command, and lies about its files, stays inside the copied set. */
 import { describe, expect, test, vi } from 'vitest';
-import type { ShellSession } from '../../../src/sync/shell-session.ts';
+import type { ShellSession } from '../../../src/sync/node/shell-session.ts';
 import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
 import { parseLabels } from '../../fixtures/labels.ts';
 

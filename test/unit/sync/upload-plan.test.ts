@@ -1,8 +1,8 @@
 /** Tests how an upload is planned, beyond what `reconcile` decides. */
 import { expect, test } from 'vitest';
-import { type BaseUpdate, parseBase, updateBase } from '../../../src/project/base.ts';
-import type { Entry } from '../../../src/project/listing.ts';
-import { planUpload } from '../../../src/sync/upload-plan.ts';
+import { type BaseUpdate, parseBase, updateBase } from '../../../src/project/files/base.ts';
+import type { Entry } from '../../../src/project/files/listing.ts';
+import { planUpload } from '../../../src/sync/upload/upload-plan.ts';
 import { parseTree, toBase } from '../../fixtures/tree-notation.ts';
 
 interface Options {

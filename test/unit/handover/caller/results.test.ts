@@ -7,7 +7,7 @@ import {
   listTouched,
   selectResults,
 } from '../../../../src/handover/caller/results.ts';
-import type { Entry } from '../../../../src/project/listing.ts';
+import type { Entry } from '../../../../src/project/files/listing.ts';
 
 const directory: Entry = { name: 'd', kind: 'directory', size: 0, version: '' };
 const file: Entry = { name: 'd/a', kind: 'file', size: 3, version: '3 1 1' };

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
 import { listChanging } from '../../../../src/handover/node/changing-files.ts';
-import { listTree } from '../../../../src/project/listing.ts';
+import { listTree } from '../../../../src/project/files/listing.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
 test('a file counts as changing if it is open under another path, unlike one of the same name', {

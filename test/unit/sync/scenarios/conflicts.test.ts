@@ -1,7 +1,7 @@
 /** Tests `dsh --sync` without a network: conflicts, and the changes that an upload must not overwrite. */
 import { describe, expect, test } from 'vitest';
-import type { ShellSession } from '../../../../src/sync/shell-session.ts';
-import { markUnfetched } from '../../../../src/sync/unfetched.ts';
+import type { ShellSession } from '../../../../src/sync/node/shell-session.ts';
+import { markUnfetched } from '../../../../src/sync/state/unfetched.ts';
 import { type LocalSync, useLocalSync } from '../../../fixtures/local-sync.ts';
 import {
   accept,

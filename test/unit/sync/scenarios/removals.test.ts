@@ -1,6 +1,6 @@
 /** Tests `dsh --sync` without a network: which files a removal moves to the trash. */
 import { describe, expect, test } from 'vitest';
-import type { ShellSession } from '../../../../src/sync/shell-session.ts';
+import type { ShellSession } from '../../../../src/sync/node/shell-session.ts';
 import { useLocalSync } from '../../../fixtures/local-sync.ts';
 import {
   accept,

@@ -1,0 +1,63 @@
+/** Describes a directory to copy, and applies the export policy to it. */
+import { realpathSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import type { AccessCheck } from '../../export-policy/path-access.ts';
+import { dependsOnLocation } from '../files/fetchable.ts';
+import { type Entry, findRealPath, readEntry } from '../files/listing.ts';
+import type { Selection } from './selection.ts';
+
+/** A directory to copy. */
+export interface Tree extends Selection {
+  /** The directory's path, free of symbolic links. */
+  readonly root: string;
+  /** The root as the user's variables spell it. */
+  readonly alias: string;
+  /** The absolute target of each symbolic link that would break if it was copied as it is. */
+  readonly links: readonly (readonly [name: string, target: string])[];
+}
+
+/** Returns the tree of the chosen part of a directory. Throws if that does not exist. */
+export function createTree(alias: string, { entries, directories, ignored }: Selection): Tree {
+  const root = realpathSync(alias);
+  const links = entries.filter(dependsOnLocation).map(({ name, version: text }) => {
+    const target = findRealPath(`${root}/${name}`) ?? resolve(root, dirname(name), text);
+    return [name, target] as const;
+  });
+  return { root, alias, entries, directories, ignored, links };
+}
+
+/** Returns the entries to pass to rsync, and a notice for each file that must be left out. */
+export function selectSendable(
+  { root, entries, directories, links }: Omit<Tree, 'alias' | 'ignored'>,
+  policy: AccessCheck,
+): { entries: Entry[]; notices: string[] } {
+  const linkNames = new Set(links.map(([name]) => name));
+  const sendable = directories.flatMap((name) => readDirectory(root, name));
+  const notices: string[] = [];
+  for (const entry of entries) {
+    const notice = explainOmission(root, entry, policy);
+    // For `.` or a trailing slash, rsync would also send the directory's unselected entries.
+    const includesContents = entry.name === '.' || entry.name.endsWith('/');
+    if (notice) notices.push(notice);
+    else if (!linkNames.has(entry.name) && !includesContents) sendable.push(entry);
+  }
+  return { entries: sendable, notices };
+}
+
+/** Returns a directory's entry, or none if it has vanished or its name is not UTF-8. */
+function readDirectory(root: string, name: string): Entry[] {
+  const entry = readEntry(root, name);
+  return entry?.kind === 'directory' ? [entry] : [];
+}
+
+function explainOmission(
+  root: string,
+  { name, kind }: Entry,
+  policy: AccessCheck,
+): string | undefined {
+  if (kind === 'other') return `skipped ${root}/${name}, which cannot be copied`;
+  if (kind !== 'file') return undefined;
+  const path = findRealPath(`${root}/${name}`) ?? '';
+  if (policy(path, 'read')) return undefined;
+  return `skipped ${path}, which is protected; to send it, pass --allow ${path}`;
+}

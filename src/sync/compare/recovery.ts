@@ -1,0 +1,123 @@
+/** Corrects a record for what may have happened since it was saved: a kill, a wipe or a restored disk. */
+import { formatNames } from '../../core/text/name-list.ts';
+import {
+  type BaseUpdate,
+  findRejection,
+  forgetNames,
+  parseBase,
+} from '../../project/files/base.ts';
+import { isAtOrBelow, readDigest } from '../../project/files/listing.ts';
+import { readLocalEntry, settleDownloads } from '../../project/receive/target.ts';
+import type { Comparison } from './comparison.ts';
+import { findExcluded } from './file-set.ts';
+import { isIncluded, selectRefetched } from '../include-plan.ts';
+import { migrateRemovals } from './migration.ts';
+import { applyUpdates, saveRecord, type SyncRecord } from '../state/record.ts';
+import { readRemoteDigests } from '../node/remote-listing.ts';
+import type { Workspace } from '../node/workspace.ts';
+
+/** Discards the base if the workspace was restored or cloned. Its old files would look like results. */
+export function detectRestore(record: SyncRecord, workspace: Workspace): void {
+  const isRestored = workspace.previouslyOpenedSeconds < record.openedSeconds;
+  record.openedSeconds = workspace.openedSeconds;
+  if (!isRestored) return;
+  record.base = parseBase();
+  record.resultNames = undefined;
+  record.isRestored = true;
+  // Opening the workspace has erased the evidence.
+  saveRecord(record);
+}
+
+/** Makes the record safe to rely on. Does not save it. */
+export async function recoverRecord(comparison: Comparison): Promise<void> {
+  const { record, local } = comparison;
+  record.base = settleDownloads(local.root, record.base);
+  await settleUploads(comparison);
+  expireRejections(comparison);
+  migrateRemovals(comparison);
+  forgetWipedFiles(comparison);
+  forgetDeletedOpenFiles(comparison);
+  forgetDeletedIncludedFiles(comparison);
+  record.everIncludedNames = [...new Set([...record.everIncludedNames, ...local.includedNames])];
+  recordForcedFiles(comparison);
+}
+
+/** Finds out which pending uploads have arrived, so that none is taken for a result. */
+async function settleUploads({ workspace, record, remote }: Comparison): Promise<void> {
+  const { pending, common } = record.base;
+  const changed = [...pending.keys()]
+    .flatMap((name) => remote.entries.get(name) ?? [])
+    .filter(({ name, version }) => version !== common.get(name)?.remoteVersion);
+  const files = changed.filter(({ kind }) => kind === 'file');
+  const digests = await readRemoteDigests(workspace.shell, files);
+
+  const arrivals = changed.flatMap((entry): BaseUpdate[] => {
+    const { name, kind, version: remoteVersion } = entry;
+    const digest = kind === 'file' ? digests.get(name) : readDigest('', entry);
+    if (digest !== pending.get(name)!.digest) return [];
+    return [{ type: 'agree', name, state: { digest, remoteVersion } }];
+  });
+  const cancellations = [...pending.keys()].map((name) => ({ type: 'cancel' as const, name }));
+  applyUpdates(record, [...cancellations, ...arrivals]);
+}
+
+function expireRejections({ record, remote }: Comparison): void {
+  const outdated = [...record.base.rejected.keys()].filter(
+    (name) => !findRejection(record.base, name, remote.entries.get(name)),
+  );
+  applyUpdates(
+    record,
+    outdated.map((name) => ({ type: 'expire', name })),
+  );
+}
+
+/** Forgets the files that a wipe has taken, so that they are sent again instead of being removed locally. */
+function forgetWipedFiles({ workspace, record, remote }: Comparison): void {
+  if (record.marker === workspace.marker) return;
+  record.marker = workspace.marker;
+  const lostNames = [...record.base.common.keys()].filter((name) => !remote.entries.has(name));
+  applyUpdates(record, forgetNames(lostNames));
+}
+
+/** Forgets the local deletion of a file that a command is still writing, so that it arrives again. */
+function forgetDeletedOpenFiles({ record, local, remote }: Comparison): void {
+  const names = [...remote.openNames].filter(
+    (name) => record.base.common.has(name) && !readLocalEntry(local.root, name),
+  );
+  applyUpdates(record, forgetNames(names));
+}
+
+/** Forgets what the user deleted while a path was not included, so that including it fetches those files. */
+function forgetDeletedIncludedFiles(comparison: Comparison): void {
+  const { workspace, record, local, remote, includes, report } = comparison;
+  const refetchedNames = selectRefetched(
+    includes,
+    record.includes,
+    workspace.peer.host.destination,
+  );
+  const deleted = [...remote.entries.values()].filter(
+    ({ name }) =>
+      isIncluded(refetchedNames, name) &&
+      record.base.common.has(name) &&
+      !readLocalEntry(local.root, name),
+  );
+  const ignored = findExcluded({ ...local, includedNames: [] }, remote, deleted);
+  const names = deleted
+    .map(({ name }) => name)
+    .filter((name) => ignored.has(name) || isIncluded(record.everIncludedNames, name));
+  applyUpdates(record, forgetNames(names));
+  const files = formatNames(names.filter((name) => remote.entries.get(name)?.kind === 'file'));
+  if (!files) return;
+  const node = workspace.peer.host.name;
+  report('notice', `restoring deleted files from ${node}, because --include covers them: ${files}`);
+}
+
+/** Records the ignored files that git tracks. Once deleted, they look like files that have left the set. */
+function recordForcedFiles({ record, local, remote }: Comparison): void {
+  const isForced = (name: string): boolean =>
+    isAtOrBelow(name, remote.ignoredNames) && !isIncluded(local.includedNames, name);
+  const deleted = record.forcedNames.filter(
+    (name) => record.base.common.has(name) && !local.names.has(name),
+  );
+  record.forcedNames = [...deleted, ...[...local.names].filter(isForced)];
+}

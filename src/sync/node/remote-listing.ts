@@ -1,0 +1,271 @@
+/** Lists and hashes the files in a workspace. Nothing that the node reports is trusted. */
+import { dirname } from 'node:path';
+import { isForbiddenName, isTooLong } from '../../project/files/fetchable.ts';
+import {
+  type Entry,
+  formatFileDigest,
+  isAtOrBelow,
+  isBytecode,
+  listAncestors,
+} from '../../project/files/listing.ts';
+import type { Writer } from '../../project/files/writers.ts';
+import { isIncluded } from '../include-plan.ts';
+import type { ListingCache } from './listing-cache.ts';
+import { findOpenNames, parseWriters } from './open-files.ts';
+import { readStatus, requestStatus, type StatusOutput } from './remote-status.ts';
+import { formatBatches, type ShellSession } from './shell-session.ts';
+import type { Workspace } from './workspace.ts';
+
+/** The contents of a workspace, keyed by names relative to the project. */
+export interface RemoteListing {
+  readonly entries: ReadonlyMap<string, Entry>;
+  /** The directories that have contents which are not listed. */
+  readonly prunedNames: ReadonlySet<string>;
+  /** The files that the workspace's .gitignore files match, and the top of each such directory. */
+  readonly ignoredNames: ReadonlySet<string>;
+  /** The files that a process has open for writing. */
+  readonly openNames: ReadonlySet<string>;
+}
+
+/** The paths that a listing must cover, even in an ignored directory. */
+export interface ListingScope {
+  /**
+   * The top-level directories of the local repositories, starting with `.` if that is one. Outside
+   * them, nothing is ignored.
+   */
+  readonly repositories: readonly string[];
+  /** The directories whose children are needed. */
+  readonly parents: ReadonlySet<string>;
+  /** The included paths. */
+  readonly includedNames: readonly string[];
+}
+
+const kindsByType = new Map<string, Entry['kind']>([
+  ['f', 'file'],
+  ['l', 'link'],
+  ['d', 'directory'],
+  ['i', 'directory'],
+]);
+
+/** The first part of a listing, which is requested before the scope is known. */
+export interface ListingStart {
+  readonly parents: readonly string[];
+  readonly responses: Promise<readonly [status: StatusOutput, children: string[]]>;
+}
+
+interface Description {
+  readonly entries: Map<string, Entry>;
+  readonly prunedNames: ReadonlySet<string>;
+  readonly writers: readonly Writer[];
+}
+
+/**
+ * Starts a listing on the node, which runs while the caller lists its own files.
+ *
+ * @param guess What it lacks takes further round trips, and what it has in excess is dropped.
+ */
+export function startListing(cache: ListingCache, guess = cache.readExtent()): ListingStart {
+  const { tops, parents } = guess;
+  const responses = Promise.all([requestStatus(cache, tops), requestChildren(cache, parents)]);
+  // The caller may fail first.
+  responses.catch(() => {});
+  return { parents, responses };
+}
+
+/** Lists a workspace, without entering ignored directories. */
+export async function listWorkspace(
+  workspace: Workspace,
+  scope: ListingScope,
+  start = startListing(workspace.cache, {
+    tops: scope.repositories,
+    parents: selectParents(scope, []),
+  }),
+): Promise<RemoteListing> {
+  try {
+    return await completeListing(workspace, scope, start);
+  } catch (error) {
+    // A guess or a difference may have been too large, and must not fail the next command too.
+    workspace.cache.clear();
+    throw error;
+  }
+}
+
+async function completeListing(
+  workspace: Workspace,
+  scope: ListingScope,
+  start: ListingStart,
+): Promise<RemoteListing> {
+  const { cache } = workspace;
+  const [output, guessedFields] = await start.responses;
+  const status = await readStatus(cache, scope.repositories, output);
+  const { ignoredNames } = status;
+  const parents = selectParents(scope, status.parents);
+  const children = await correctChildren(cache, guessedFields, start.parents, parents);
+  const entered = new Set(parents);
+
+  // git does not list a tree without files, nor the contents of an ignored one that is included.
+  const isNeeded = (name: string): boolean =>
+    !isAtOrBelow(name, ignoredNames) || isIncluded(scope.includedNames, name);
+  const trees = [...children.prunedNames].filter(
+    (name) => !entered.has(name) && mayEnter(name) && isNeeded(name),
+  );
+  for (const name of trees) entered.add(name);
+  const descendants = parseDescription(await requestDescendants(cache, trees));
+  cache.saveExtent({ tops: status.tops, parents });
+
+  const { entries } = children;
+  for (const [name, entry] of descendants.entries) entries.set(name, entry);
+  const writers = children.writers.concat(descendants.writers);
+  const openNames = await findOpenNames(workspace, writers, [...entries.keys()]);
+  removeUnreachable(entries);
+  markOpen(entries, openNames);
+  const pruned = [...children.prunedNames, ...descendants.prunedNames].filter(
+    (name) => !entered.has(name) && entries.has(name),
+  );
+  return { entries, prunedNames: new Set(pruned), ignoredNames, openNames };
+}
+
+/**
+ * Returns the directories to list one by one, because they may have ignored ones in them. Others are
+ * listed as whole trees. The division must be the same before and after a command, for the cache.
+ */
+function selectParents(scope: ListingScope, remoteParents: Iterable<string>): string[] {
+  if (scope.repositories.length === 0) return [];
+  return [...new Set([...scope.parents, ...remoteParents])]
+    .filter((name) => mayEnter(name) && !isIncluded(scope.includedNames, name))
+    .sort();
+}
+
+/** Returns the children of `parents`, and asks again only if the fields of the guess lack some. */
+async function correctChildren(
+  cache: ListingCache,
+  guessedFields: readonly string[],
+  guessedParents: readonly string[],
+  parents: readonly string[],
+): Promise<Description> {
+  const [guessed, needed] = [new Set(guessedParents), new Set(parents)];
+  const excess = new Set(guessedParents.filter((name) => !needed.has(name)));
+  const isInExcess = (field: string): boolean =>
+    excess.size > 0 && excess.has(dirname(parseEntry(field).name));
+  const children = parseDescription(guessedFields.filter((field) => !isInExcess(field)));
+  const isMissed = (name: string): boolean => !guessed.has(name) && children.prunedNames.has(name);
+  if (!parents.some(isMissed)) return children;
+  return parseDescription(await requestChildren(cache, parents));
+}
+
+function requestChildren(cache: ListingCache, parents: readonly string[]): Promise<string[]> {
+  const commands = ['describe_children .', ...formatBatches('describe_children', parents)];
+  return cache.run('children', formatDescription(commands));
+}
+
+async function requestDescendants(
+  cache: ListingCache,
+  trees: readonly string[],
+): Promise<string[]> {
+  if (trees.length === 0) return [];
+  const commands = formatBatches('describe_descendants', trees.toSorted());
+  return await cache.run('descendants', formatDescription(commands));
+}
+
+/** Returns whether a directory can have files that are copied. */
+function mayEnter(name: string): boolean {
+  return !isBytecode(name) && !isForbiddenName(name) && !isTooLong(name);
+}
+
+/** Returns a script of commands that describe files. The writers come last, so that none that began earlier is missed. */
+function formatDescription(commands: readonly string[]): string {
+  return [...commands, 'print_writers'].join('\n');
+}
+
+function parseDescription(fields: readonly string[]): Description {
+  const isEntry = (field: string): boolean => field.startsWith('./');
+  const writers = parseWriters(fields.filter((field) => !isEntry(field)));
+  return { ...parseListing(fields.filter(isEntry)), writers };
+}
+
+/** Removes the entries that find has reached through a link. */
+function removeUnreachable(entries: Map<string, Entry>): void {
+  const isDirectory = (name: string): boolean => entries.get(name)?.kind === 'directory';
+  for (const name of entries.keys()) {
+    if (!listAncestors(name).every(isDirectory)) entries.delete(name);
+  }
+}
+
+/**
+ * Gives each open file a version of its own, so that it is fetched again once it is closed. A write to
+ * a memory map need not change a file's times.
+ */
+function markOpen(entries: Map<string, Entry>, openNames: ReadonlySet<string>): void {
+  for (const name of openNames) {
+    const entry = entries.get(name);
+    if (entry) entries.set(name, { ...entry, version: `${entry.version} open` });
+  }
+}
+
+/** Parses the output of `describe`. */
+export function parseListing(fields: readonly string[]): Omit<Description, 'writers'> {
+  const entries = new Map<string, Entry>();
+  const prunedNames = new Set<string>();
+  for (const field of fields) {
+    const entry = parseEntry(field);
+    entries.set(entry.name, entry);
+    if (entry.version === '' && field.endsWith('//i')) prunedNames.add(entry.name);
+  }
+  return { entries, prunedNames };
+}
+
+function parseEntry(field: string): Entry {
+  const end = field.indexOf('//');
+  const [name, type, version] = [field.slice(2, end), field.charAt(end + 2), field.slice(end + 3)];
+  // A name that is not UTF-8 has been decoded lossily, so no command could refer to it.
+  const kind = name.includes('\ufffd') ? 'other' : (kindsByType.get(type) ?? 'other');
+  const size = kind === 'file' ? Number.parseInt(version, 10) || 0 : 0;
+  return { name, kind, size, version };
+}
+
+/** Returns what `describe` prints for an entry that is readable. */
+export function formatEntry({ kind, version, name }: Entry): string {
+  return `./${name}//${kind[0]}${version}\0`;
+}
+
+/** Returns the parts of a regular file's version. */
+export function parseFileVersion({ version }: Entry): { mtime: string; mode: number } {
+  const [, mtime = '', , mode = ''] = version.split(' ');
+  return { mtime, mode: Number.parseInt(mode, 8) };
+}
+
+/** Returns the names of those files that have changed since they were listed, or are open for writing. */
+export async function listChangingFiles(
+  workspace: Workspace,
+  files: readonly Entry[],
+): Promise<string[]> {
+  const names = files.map(({ name }) => name);
+  const commands = formatBatches('describe', names, '-maxdepth 0');
+  const fields = await workspace.shell.run(formatDescription(commands));
+  const { entries, writers } = parseDescription(fields);
+  const openNames = await findOpenNames(workspace, writers, names);
+  // The version of a file that was open during the listing has a suffix, and so differs too.
+  const isChanging = ({ name, version }: Entry): boolean =>
+    entries.get(name)?.version !== version || openNames.has(name);
+  return files.filter(isChanging).map(({ name }) => name);
+}
+
+/** Returns the digests of those regular files that still exist, like `readDigests`. */
+export async function readRemoteDigests(
+  shell: ShellSession,
+  files: readonly Entry[],
+): Promise<Map<string, string>> {
+  if (files.length === 0) return new Map();
+  const names = files.map(({ name }) => name);
+  const lines = await shell.run(formatBatches('ignore_missing sha256sum -z', names).join('\n'));
+  const hashes = new Map(
+    lines.map((line) => [line.replace(/^\w+ {2}\.\//, ''), line.slice(0, 64)]),
+  );
+  return new Map(
+    files.flatMap((file) => {
+      const hash = hashes.get(file.name);
+      if (hash === undefined) return [];
+      return [[file.name, formatFileDigest(Buffer.from(hash, 'hex'), parseFileVersion(file).mode)]];
+    }),
+  );
+}

@@ -1,0 +1,90 @@
+/** Opens a project's workspace on a node. `packaging/host/workspace.sh` describes its layout. */
+import { basename, dirname } from 'node:path';
+import { listDataHomes } from '../../installation/data-home.ts';
+import { buildHostScript } from '../../installation/installation.ts';
+import { deriveStorageId, isWorkspace } from '../../installation/node-storage.ts';
+import type { RsyncPeer } from '../../project/files/rsync.ts';
+import type { ListingCache } from './listing-cache.ts';
+import { formatCommand, NodeError, type ShellSession } from './shell-session.ts';
+
+/** A workspace that no other transfer is using. */
+export interface Workspace {
+  readonly peer: RsyncPeer;
+  /** The remote shell, which has the functions of `workspace.sh` and runs in `root`. */
+  readonly shell: ShellSession;
+  /** The cache through which listings run in `shell`. */
+  readonly cache: ListingCache;
+  /** The absolute path of the project's copy. */
+  readonly root: string;
+  /** The file that commands lock. A workspace that is created again gets another one. */
+  readonly lockPath: string;
+  /**
+   * The times of this and the previous opening of the workspace, in seconds on the node's clock.
+   */
+  readonly openedSeconds: number;
+  readonly previouslyOpenedSeconds: number;
+  /**
+   * A token that changes whenever dsh finds the project's directory missing, and creates it again.
+   */
+  readonly marker: string;
+  /** Whether any command was running in the workspace when it was opened. */
+  readonly isInUse: boolean;
+}
+
+/** The means of access to a node. */
+export type NodeAccess = Pick<Workspace, 'peer' | 'shell' | 'cache'>;
+
+/**
+ * Opens a project's workspace, and creates it if necessary.
+ *
+ * @param knownDirectories Where the workspace has been found before.
+ * @returns Also the directory below which the node creates workspaces, or '' for the default.
+ * @throws A `NodeError`, as for a program that the node lacks.
+ */
+export async function createWorkspace(
+  node: NodeAccess,
+  project: string,
+  knownDirectories: readonly string[],
+): Promise<Workspace & { readonly dataHome: string }> {
+  const id = deriveStorageId(project);
+  // Another machine with the same home directory has a workspace of its own.
+  const known = knownDirectories.filter((directory) => basename(directory) === id);
+  const [lastDataHome = ''] = listDataHomes(node.peer.host.destination);
+  const create = formatCommand('create_workspace', id, project, lastDataHome, ...known);
+  const [dataHome = '', ...fields] = await enter(node, project, ['require_programs', create]);
+  return { ...parseWorkspace(node, fields), dataHome };
+}
+
+/** Opens the workspace in which a command has run. Throws a `NodeError` if it is gone. */
+export async function reopenWorkspace(
+  node: NodeAccess,
+  project: string,
+  lockPath: string,
+): Promise<Workspace> {
+  const fields = await enter(node, project, [
+    `${formatCommand('test', '-e', lockPath)} || fail 'the workspace has been deleted'`,
+    formatCommand('lock_workspace', dirname(lockPath)),
+  ]);
+  return parseWorkspace(node, fields);
+}
+
+function enter(node: NodeAccess, project: string, commands: readonly string[]): Promise<string[]> {
+  const script = [
+    buildHostScript(['workspace'], {}),
+    ...commands,
+    formatCommand('enter_workspace', basename(project)),
+  ];
+  return node.shell.run(script.join('\n'));
+}
+
+function parseWorkspace(node: NodeAccess, fields: readonly string[]): Workspace {
+  const [root = '', lockPath = '', previous, current, marker = '', usage] = fields;
+  if (!root.startsWith('/') || !isWorkspace(dirname(lockPath))) {
+    throw new NodeError('the node reported an invalid workspace path');
+  }
+  const times = { openedSeconds: Number(current), previouslyOpenedSeconds: Number(previous) };
+  if (!Object.values(times).every(Number.isFinite)) {
+    throw new NodeError('the node reported an invalid time');
+  }
+  return { ...node, root, lockPath, ...times, marker, isInUse: usage !== 'idle' };
+}

@@ -1,0 +1,168 @@
+/** Installs an upload in a workspace, with one script that first checks what it is about to replace. */
+import { createHash } from 'node:crypto';
+import { dirname } from 'node:path';
+import { quoteForShell } from '../../core/text/shell-command.ts';
+import { type Entry, groupByParent, isBytecode } from '../../project/files/listing.ts';
+import type { Comparison } from '../compare/comparison.ts';
+import { formatEntry, parseFileVersion, parseListing } from '../node/remote-listing.ts';
+import { formatBatches, formatCommand } from '../node/shell-session.ts';
+import type { NewTime } from '../compare/timestamps.ts';
+import type { UploadPlan } from './upload-plan.ts';
+
+/** The absolute paths on the node that a commit uses. */
+export interface CommitPaths {
+  /** The directory that holds the files to install. */
+  readonly staging: string;
+  /** The directory for the plan's trashed files, which does not exist yet. */
+  readonly trash: string;
+}
+
+/** The most files to flush one by one. For more, flushing their whole filesystem is faster. */
+const SYNCED_FILES_MAX = 50;
+const SEPARATOR = String.raw`printf 'separator\0'`;
+
+/**
+ * Performs a plan, and removes its staging directory.
+ *
+ * @returns The node's version of each file that has arrived, which is undefined if a command has
+ *   already changed it. Returns undefined, having changed nothing, if the listing is out of date.
+ */
+export async function commitUpload(
+  comparison: Comparison,
+  plan: UploadPlan,
+  paths: CommitPaths,
+): Promise<Map<string, string | undefined> | undefined> {
+  const fields = await comparison.workspace.shell.run(formatScript(comparison, plan, paths));
+  const separator = fields.indexOf('separator');
+  if (separator < 0) return undefined;
+  const staged = parseListing(fields.slice(0, separator)).entries;
+  const installed = parseListing(fields.slice(separator + 1)).entries;
+  const versions = new Map(
+    [...staged].map(([name, entry]) => [name, findVersion(entry, installed.get(name))]),
+  );
+  for (const { name, size } of plan.touched) {
+    const entry = installed.get(name);
+    versions.set(name, entry?.size === size ? entry.version : undefined);
+  }
+  return versions;
+}
+
+/** Returns a script that describes the staged files, and after a separator, the installed ones. */
+function formatScript(
+  comparison: Comparison,
+  plan: UploadPlan,
+  { staging, trash }: CommitPaths,
+): string {
+  const { workspace, remote } = comparison;
+  const sentNames = plan.files.map(({ name }) => name);
+  const touchedNames = plan.touched.map(({ name }) => name);
+  const changed = [...plan.removals.map(({ name }) => name), ...plan.moves];
+  const parents = listParents([...changed, ...plan.directories]).filter(
+    (name) => name === '.' || remote.entries.get(name)?.kind === 'directory',
+  );
+  const inStaging = (lines: readonly string[]): string =>
+    lines.length === 0 ? ':' : `(${[formatCommand('cd', staging), ...lines].join('\n')})`;
+  return [
+    'trap remove_uploads EXIT',
+    inStaging(formatFlush(plan.files)),
+    'read_clock',
+    inStaging([...formatTouches(comparison, plan, sentNames), ...formatDescribe(sentNames)]),
+    `if ${formatCheck(comparison, [...changed, ...touchedNames])}; then ${SEPARATOR}`,
+    ...formatTouches(comparison, plan, touchedNames),
+    ...formatBatches('make_writable', parents),
+    ...formatMoves(
+      trash,
+      plan.trashed.map(({ name }) => name),
+      'move_to_trash',
+    ),
+    ...formatRemovals(plan.removals),
+    inStaging(formatMoves(workspace.root, plan.moves, 'ignore_missing mv -f -t')),
+    ...formatBatches('mkdir -p', plan.directories),
+    ...formatDescribe([...sentNames, ...touchedNames]),
+    'fi; remove_uploads',
+  ].join('\n');
+}
+
+function formatDescribe(names: readonly string[]): string[] {
+  return formatBatches('describe', names, '-maxdepth 0');
+}
+
+/** Returns the lines that flush files. After a crash of the node, they would look like empty results. */
+function formatFlush(entries: readonly Entry[]): string[] {
+  const names = entries.filter(({ kind }) => kind === 'file').map(({ name }) => name);
+  return names.length > SYNCED_FILES_MAX
+    ? ['sync -f .']
+    : formatBatches('ignore_missing sync', names);
+}
+
+/** Returns the lines that give some files their planned times, with one process for each time. */
+function formatTouches(
+  comparison: Comparison,
+  { times }: UploadPlan,
+  names: readonly string[],
+): string[] {
+  const namesByOptions = Map.groupBy(
+    names.filter((name) => times.has(name)),
+    (name) => formatTimeOptions(comparison, times.get(name)!),
+  );
+  return [...namesByOptions].flatMap(([options, group]) =>
+    formatBatches(`touch -chm ${options}`, group),
+  );
+}
+
+function formatTimeOptions({ workspace, remote }: Comparison, time: NewTime): string {
+  if (time.type === 'absolute') return `-d @${(time.timeUs / 1e6).toFixed(6)}`;
+  if (time.type === 'anchor') {
+    return formatCommand('-d', `@${parseFileVersion(remote.entries.get(time.name)!).mtime}`);
+  }
+  // With whole seconds, any age would be rounded to a second.
+  const ageUs = Number.isInteger(workspace.openedSeconds) ? 0 : time.ageUs;
+  return `-r "$clock" -d '-${(ageUs / 1e6).toFixed(6)} seconds'`;
+}
+
+function listParents(names: readonly string[]): string[] {
+  return [...new Set(names.map(dirname))];
+}
+
+/** Returns a test of whether some names and their directories are as listed. */
+function formatCheck({ remote }: Comparison, changed: readonly string[]): string {
+  const names = [...changed, ...listParents(changed).filter((name) => name !== '.')];
+  const expected = names.flatMap((name) => remote.entries.get(name) ?? []).map(formatEntry);
+  const hash = createHash('sha256').update(expected.join('')).digest('hex');
+  return `[ "$({ :\n${formatDescribe(names).join('\n')}\n} | sha256sum)" = '${hash}  -' ]`;
+}
+
+function formatRemovals(entries: readonly Entry[]): string[] {
+  const select = (isSelected: (entry: Entry) => boolean): string[] =>
+    entries.filter(isSelected).map(({ name }) => name);
+  const isCache = ({ name }: Entry): boolean => isBytecode(name);
+  return [
+    ...formatBatches('rm -rf', select(isCache)),
+    ...formatBatches(
+      'rm -f',
+      select(({ kind }) => kind !== 'directory'),
+    ),
+    ...formatBatches(
+      'rmdir --ignore-fail-on-non-empty',
+      select((entry) => entry.kind === 'directory' && !isCache(entry)),
+    ),
+  ];
+}
+
+/** Returns the lines that move files to the same names below `root`. `command` takes a directory and files. */
+function formatMoves(root: string, names: readonly string[], command: string): string[] {
+  return [...groupByParent(names.map((name) => ({ name })))].flatMap(([parent, group]) =>
+    formatBatches(
+      `${command} ${quoteForShell(`${root}/${parent}`)}`,
+      group.map(({ name }) => name),
+    ),
+  );
+}
+
+/** Returns an installed file's version, if it is still the staged one. A rename changes the ctime. */
+function findVersion(staged: Entry, installed: Entry | undefined): string | undefined {
+  if (installed?.kind !== staged.kind) return undefined;
+  const identify = (entry: Entry): string =>
+    entry.kind === 'file' ? JSON.stringify([entry.size, parseFileVersion(entry)]) : entry.version;
+  return identify(installed) === identify(staged) ? installed.version : undefined;
+}

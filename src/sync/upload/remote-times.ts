@@ -1,0 +1,134 @@
+/** Applies `timestamps.ts` to an upload. This file touches no filesystem. */
+import { findRejection } from '../../project/files/base.ts';
+import { type Entry, hasSameContents } from '../../project/files/listing.ts';
+import type { UploadSides } from '../compare/comparison.ts';
+import type { LateEdit } from '../state/project-record.ts';
+import {
+  type Anchor,
+  listAnchors,
+  parseMtimeMs,
+  planTimes,
+  type TimedCopy,
+  type TimePlan,
+} from '../compare/timestamps.ts';
+
+/** The times of an upload. A file without an entry keeps its local time. */
+export interface UploadTimes extends TimePlan {
+  /** The node's files that are not sent, but need a new time to stay in order. */
+  readonly touched: readonly Entry[];
+}
+
+/** The current time on each side. */
+export interface Clocks {
+  readonly localNowMs: number;
+  readonly remoteNowMs: number;
+}
+
+/**
+ * The margin before a file counts as dated in the future. Timestamps are coarse, so a file may be
+ * dated slightly later than its clock says.
+ */
+const FUTURE_MARGIN_MS = 2000;
+
+/** Plans the times of the files that are sent. */
+export function planUploadTimes(
+  sides: UploadSides,
+  uploads: readonly Entry[],
+  clocks: Clocks,
+): UploadTimes {
+  const { base, remote } = sides;
+  const files = uploads.filter(({ kind }) => kind === 'file');
+  const lateEdits = new Map(sides.lateEdits.map((edit) => [edit.name, edit]));
+  const copies = files.map((file) => toCopy(sides, file, lateEdits.get(file.name)));
+  // Each distinct time takes a process, and nothing has been built in an empty workspace.
+  if (remote.entries.size === 0) {
+    const late = copies.filter(({ name, senderMs }) => senderMs === lateEdits.get(name)?.resultsMs);
+    const firstMs = findOldestMs(late, clocks.remoteNowMs);
+    const future = copies.filter(({ senderMs }) => senderMs >= firstMs);
+    return { ...planTimes(future, []), touched: [] };
+  }
+
+  const all = listAnchors(base, 'local', clocks.localNowMs + FUTURE_MARGIN_MS, (name) =>
+    remote.entries.get(name),
+  );
+  const needsNewTime = createNewTimeCheck(sides, copies, clocks);
+  const sentNames = new Set(copies.map(({ name }) => name));
+  const moved = all
+    .filter(needsNewTime)
+    .filter(({ name }) => !sentNames.has(name) && isUnchanged(sides, name))
+    .map(({ name, senderMs }) => ({ name, senderMs, hasNewContents: false }));
+  const anchors = all.filter((anchor) => !needsNewTime(anchor));
+  const touched = moved.map(({ name }) => remote.entries.get(name)!);
+  return { ...planTimes([...moved, ...postdateEdits(sides, copies, moved)], anchors), touched };
+}
+
+function toCopy(
+  sides: UploadSides,
+  { name, version }: Entry,
+  lateEdit: LateEdit | undefined,
+): TimedCopy {
+  const hasNewContents =
+    sides.remote.entries.has(name) && (isEdited(sides, name) || isReverted(sides, name));
+  const mtimeMs = parseMtimeMs('local', version);
+  const senderMs = mtimeMs === lateEdit?.mtimeMs ? lateEdit.resultsMs : mtimeMs;
+  return { name, senderMs, hasNewContents };
+}
+
+function findOldestMs(copies: readonly TimedCopy[], limitMs: number): number {
+  return copies.reduce((oldest, { senderMs }) => Math.min(oldest, senderMs), limitMs);
+}
+
+/** Returns whether the user has given a file of the base other contents. */
+function isEdited({ base, local }: UploadSides, name: string): boolean {
+  const [digest, previous] = [local.digests.get(name), base.common.get(name)?.digest];
+  return digest !== undefined && previous !== undefined && !hasSameContents(digest, previous);
+}
+
+/** Returns whether an upload replaces a change that has been set aside. */
+function isReverted({ base, remote }: UploadSides, name: string): boolean {
+  const entry = remote.entries.get(name);
+  return entry !== undefined && findRejection(base, name, entry) !== undefined;
+}
+
+/**
+ * Returns a test for the anchors that cannot keep their time on the node. A reverted file gets the
+ * current time, so the files that are newer than it must follow. And a file in the node's future would
+ * stay newer than every edit.
+ */
+function createNewTimeCheck(
+  sides: UploadSides,
+  copies: readonly TimedCopy[],
+  { remoteNowMs }: Clocks,
+): (anchor: Anchor) => boolean {
+  const revertedMs = findOldestMs(
+    copies.filter(({ name }) => isReverted(sides, name)),
+    Infinity,
+  );
+  // A running command may have written a file since the node's clock was read.
+  const futureMs = sides.isShared ? Infinity : remoteNowMs + FUTURE_MARGIN_MS;
+  return ({ senderMs, receiverMs }) => senderMs >= revertedMs || receiverMs > futureMs;
+}
+
+/** Returns whether both sides have a file exactly as the base has recorded it, and no writer. */
+function isUnchanged({ base, local, remote }: UploadSides, name: string): boolean {
+  const { localVersion, remoteVersion } = base.common.get(name)!;
+  return (
+    local.entries.get(name)?.version === localVersion &&
+    remote.entries.get(name)?.version === remoteVersion &&
+    !remote.openNames.has(name)
+  );
+}
+
+/** Makes each edit that has an old time newer than the `moved` files, which may be built from its previous version. */
+function postdateEdits(
+  sides: UploadSides,
+  copies: readonly TimedCopy[],
+  moved: readonly TimedCopy[],
+): TimedCopy[] {
+  const newestMs = moved.reduce((newest, { senderMs }) => Math.max(newest, senderMs), -Infinity);
+  return copies.map((copy) =>
+    copy.senderMs <= newestMs && isEdited(sides, copy.name)
+      ? { ...copy, senderMs: newestMs + 0.001 }
+      : copy,
+  );
+}
