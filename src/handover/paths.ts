@@ -1,6 +1,7 @@
 /** Tells which paths a job can use without a copy. */
-import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { readSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
+import { openFile } from '../os/streams/descriptor.ts';
 import { systemDirectories } from '../core/system-directories.ts';
 import { readBootId } from '../os/boot-id.ts';
 import { isOnContainerDisk } from '../os/mounts/container-disk.ts';
@@ -40,9 +41,8 @@ export function listExecutables(name: string): string[] {
   if (!path) return [];
 
   const head = Buffer.alloc(SHEBANG_BYTES_MAX);
-  const file = openSync(path, 'r');
-  const length = readSync(file, head);
-  closeSync(file);
+  using file = openFile(path);
+  const length = readSync(file.fd, head);
   const [, interpreter, argument = ''] =
     /^#!\s*(\S+)(?:[ \t]+(?:-S *)?(\S+))?/.exec(head.toString('utf8', 0, length)) ?? [];
   if (!interpreter) return [path];

@@ -2,8 +2,9 @@
  * Builds a shallow repository for a snapshot, from which git reports the submitted commit and the
  * uncommitted changes. It has HEAD and the index, but no history, hooks or configuration of the user's.
  */
-import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { openFile } from '../os/streams/descriptor.ts';
 import type { AccessCheck } from '../export-policy/path-access.ts';
 import { joinRecords, listGit, runGit } from '../project/files/git.ts';
 import { listAncestors, readEntry } from '../project/files/listing.ts';
@@ -188,13 +189,9 @@ function listExcludePatterns(project: Tree): string[] {
  */
 function writePack(root: string, path: string, ids: readonly string[]): void {
   const pack = `${path}/objects/pack/pack-snapshot.pack`;
-  const file = openSync(pack, 'w');
-  try {
-    const args = ['pack-objects', '--quiet', '--window=0', '--stdout'];
-    runGit(root, args, { input: joinLines(ids), stdio: ['pipe', file, 'pipe'] });
-  } finally {
-    closeSync(file);
-  }
+  using file = openFile(pack, 'w');
+  const args = ['pack-objects', '--quiet', '--window=0', '--stdout'];
+  runGit(root, args, { input: joinLines(ids), stdio: ['pipe', file.fd, 'pipe'] });
   runGit(root, ['index-pack', pack], { env: isolate(root, path) });
 }
 

@@ -3,7 +3,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import * as v from 'valibot';
 import type { Infer } from '../core/schema.ts';
-import { withLock } from '../os/blocking-calls.ts';
+import { acquireLock } from '../os/blocking-calls.ts';
 import { getStateHome, HOME_TRUST_LIST } from './private-directory.ts';
 import { defineRecordFormat } from './record-format.ts';
 
@@ -45,12 +45,11 @@ export async function readTrustList(): Promise<TrustList> {
 export function updateTrustList(change: (list: TrustList) => Partial<TrustList>): void {
   const path = locateTrustList();
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  withLock(dirname(path), () => {
-    const before = trustListFormat.read(path) ?? emptyList;
-    const after = { ...before, ...change(before) };
-    if (after.hosts.length + after.nodes.length === 0) rmSync(path, { force: true });
-    else trustListFormat.write(path, after);
-  });
+  using _lock = acquireLock(dirname(path));
+  const before = trustListFormat.read(path) ?? emptyList;
+  const after = { ...before, ...change(before) };
+  if (after.hosts.length + after.nodes.length === 0) rmSync(path, { force: true });
+  else trustListFormat.write(path, after);
 }
 
 /** Returns the path of the list. */

@@ -2,9 +2,9 @@
  * Locks files, sets their times and flushes filesystems. These calls block the whole process, on a
  * dead mount forever, so the agent, the daemon and the job service must not use them.
  */
-import { closeSync, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import { getSystemErrorMap } from 'node:util';
+import { openFile } from './streams/descriptor.ts';
 import { loadAddon } from './addon.ts';
 
 const LOCK_OPERATIONS = { shared: 1, exclusive: 2 };
@@ -21,15 +21,11 @@ export function lockFile(descriptor: number, mode: 'shared' | 'exclusive', path:
   if (errno !== 0) throw new Error(`cannot lock ${path}: ${describeErrno(errno)}`);
 }
 
-/** Calls `use` while holding an exclusive lock on an existing file or directory. */
-export function withLock<Value>(path: string, use: () => Value): Value {
-  const descriptor = openSync(path, 'r');
-  try {
-    lockFile(descriptor, 'exclusive', path);
-    return use();
-  } finally {
-    closeSync(descriptor);
-  }
+/** Locks an existing file or directory until the result is disposed of. */
+export function acquireLock(path: string, mode: 'shared' | 'exclusive' = 'exclusive'): Disposable {
+  using stack = new DisposableStack();
+  lockFile(stack.use(openFile(path)).fd, mode, path);
+  return stack.move();
 }
 
 /** Takes an exclusive lock without waiting for other holders, and returns whether that succeeded. */
@@ -54,10 +50,8 @@ export function setModificationTime(path: string, timeNs: bigint): void {
 
 /** Writes the pending changes of the filesystem that contains `path` to disk. Throws on failure. */
 export function syncFilesystem(path: string): void {
-  const addon = loadAddon();
-  const descriptor = openSync(path, 'r');
-  const errno = addon.syncfs(descriptor);
-  closeSync(descriptor);
+  using file = openFile(path);
+  const errno = loadAddon().syncfs(file.fd);
   if (errno !== 0) throw new Error(`cannot sync ${path}: ${describeErrno(errno)}`);
 }
 

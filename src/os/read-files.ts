@@ -6,17 +6,9 @@
  * and replaced files. Keeping them open would save only 80 microseconds with cold caches, or 0.04 %
  * of a core (Node 20, Linux 6.18, 2026).
  */
-import {
-  accessSync,
-  closeSync,
-  constants,
-  openSync,
-  readdirSync,
-  readFileSync,
-  readlinkSync,
-  readSync,
-} from 'node:fs';
+import { accessSync, constants, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
 import * as v from 'valibot';
+import { openFile } from './streams/descriptor.ts';
 import { orUndefined } from '../core/result.ts';
 import { ignoreMissing } from './system-error.ts';
 
@@ -86,17 +78,13 @@ const CONFIGURATION_BYTES_MAX = 16 * 1024 * 1024;
  * @throws If the file is unreadable or longer than 16 MiB.
  */
 export function readConfigurationFile(path: string): string {
-  const descriptor = openSync(path, 'r');
-  try {
-    const bytes = Buffer.allocUnsafeSlow(CONFIGURATION_BYTES_MAX);
-    let length = 0;
-    while (length < bytes.length) {
-      const count = readSync(descriptor, bytes, length, bytes.length - length, null);
-      if (count === 0) return bytes.toString('utf8', 0, length);
-      length += count;
-    }
-    throw new Error('longer than 16 MiB');
-  } finally {
-    closeSync(descriptor);
+  using file = openFile(path);
+  const bytes = Buffer.allocUnsafeSlow(CONFIGURATION_BYTES_MAX);
+  let length = 0;
+  while (length < bytes.length) {
+    const count = readSync(file.fd, bytes, length, bytes.length - length, null);
+    if (count === 0) return bytes.toString('utf8', 0, length);
+    length += count;
   }
+  throw new Error('longer than 16 MiB');
 }

@@ -40,11 +40,10 @@ async function respond(line: string): Promise<void> {
 async function perform(request: SyncRequest, report: Reporter): Promise<PreparedWorkspace> {
   process.umask(request.umask);
   const peer = createPeer(request, report);
-  const shell = await startShellSession(peer);
+  using shell = await startShellSession(peer);
   try {
     return await handleRequest(request, { peer, shell }, report);
   } finally {
-    shell.close();
     // An idle process must not keep the project's disk busy.
     process.chdir('/');
   }

@@ -52,30 +52,26 @@ export async function removeWorkspace(
   project: string | undefined,
   isForced: boolean,
 ): Promise<StorageRemoval> {
-  const shell = await startShellSession(login);
-  try {
-    const functions = buildHostScript(['workspace', 'remove-storage'], { storage });
-    const [lockPath] = await shell.run(`${functions}\n${LOCK}`);
-    if (project !== undefined) {
-      removeListings(locateListingCache(login.host.destination, project));
-    }
-    if (lockPath === undefined) {
-      await shell.run('remove_storage');
-      return { hasExisted: false };
-    }
-    // Another path would select the record of another workspace.
-    if (dirname(lockPath) !== storage) throw new Error('the node reported a different workspace');
-    return await withSyncRecord(lockPath, async (record) => {
-      if (!isForced) await checkSaved(shell, login.host.name, storage, project, record);
-      await shell.run('cd /; remove_storage');
-      if (project !== undefined) migrateTrash(record, project);
-      removeRecord(record);
-      const trash = project && locateTrash(project);
-      return { hasExisted: true, keptTrash: trash && existsSync(trash) ? trash : undefined };
-    });
-  } finally {
-    shell.close();
+  using shell = await startShellSession(login);
+  const functions = buildHostScript(['workspace', 'remove-storage'], { storage });
+  const [lockPath] = await shell.run(`${functions}\n${LOCK}`);
+  if (project !== undefined) {
+    removeListings(locateListingCache(login.host.destination, project));
   }
+  if (lockPath === undefined) {
+    await shell.run('remove_storage');
+    return { hasExisted: false };
+  }
+  // Another path would select the record of another workspace.
+  if (dirname(lockPath) !== storage) throw new Error('the node reported a different workspace');
+  return await withSyncRecord(lockPath, async (record) => {
+    if (!isForced) await checkSaved(shell, login.host.name, storage, project, record);
+    await shell.run('cd /; remove_storage');
+    if (project !== undefined) migrateTrash(record, project);
+    removeRecord(record);
+    const trash = project && locateTrash(project);
+    return { hasExisted: true, keptTrash: trash && existsSync(trash) ? trash : undefined };
+  });
 }
 
 /** Throws if the workspace has a file without a local copy. */

@@ -45,21 +45,17 @@ export async function commitBackup(backup: StagedBackup): Promise<void> {
  */
 export function restoreInPlace(backup: Backup, inode: bigint): Promise<boolean> {
   return inOriginalDirectory(backup, async (path) => {
-    const file = await open(path, READ_FLAGS).catch(() => undefined);
+    await using file = await open(path, READ_FLAGS).catch(() => undefined);
     if (!file) return false;
-    try {
-      const status = await file.stat({ bigint: true });
-      const isIntact =
-        status.isFile() &&
-        status.ino === inode &&
-        status.nlink === 1n &&
-        status.size === BigInt(backup.content.length) &&
-        backup.content.equals(await file.readFile());
-      if (isIntact) await restoreAttributes(file, backup);
-      return isIntact;
-    } finally {
-      await file.close();
-    }
+    const status = await file.stat({ bigint: true });
+    const isIntact =
+      status.isFile() &&
+      status.ino === inode &&
+      status.nlink === 1n &&
+      status.size === BigInt(backup.content.length) &&
+      backup.content.equals(await file.readFile());
+    if (isIntact) await restoreAttributes(file, backup);
+    return isIntact;
   });
 }
 
@@ -96,14 +92,10 @@ function inOriginalDirectory<T>(backup: Backup, use: (path: Buffer) => Promise<T
 }
 
 async function writeBackup(backup: Backup, path: string): Promise<void> {
-  const file = await open(path, 'wx', 0o600);
-  try {
-    await file.writeFile(backup.content);
-    await restoreAttributes(file, backup);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, 'wx', 0o600);
+  await file.writeFile(backup.content);
+  await restoreAttributes(file, backup);
+  await file.sync();
 }
 
 async function restoreAttributes(file: FileHandle, backup: Backup): Promise<void> {

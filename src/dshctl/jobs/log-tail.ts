@@ -1,6 +1,7 @@
 /** Finds the last lines of a task's log, without reading the rest. A log may have a gigabyte. */
-import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { readSync, statSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
+import { openFile } from '../../os/streams/descriptor.ts';
 import { getLogDirectory, listLogSegments } from '../../clients/jobs/job-log.ts';
 import type { Task } from '../../core/detached/job.ts';
 import { orUndefined } from '../../core/result.ts';
@@ -65,20 +66,16 @@ export function listLogFiles({ number, outputPath = '' }: Task): LogFile[] {
 
 /** Continues a search backward from the end of a file. Returns the offset at which it has ended, if it has. */
 function findLineStart(path: string, size: number, search: LineSearch): number | undefined {
-  const file = openSync(path, 'r');
-  try {
-    for (let end = size; end > 0; end -= chunk.length) {
-      const start = Math.max(0, end - chunk.length);
-      const length = readSync(file, chunk, 0, end - start, start);
-      for (let at = length - 1; at >= 0; at -= 1) {
-        passByte(search, chunk[at]!);
-        if (search.remaining === 0) return start + at + 1;
-      }
+  using file = openFile(path);
+  for (let end = size; end > 0; end -= chunk.length) {
+    const start = Math.max(0, end - chunk.length);
+    const length = readSync(file.fd, chunk, 0, end - start, start);
+    for (let at = length - 1; at >= 0; at -= 1) {
+      passByte(search, chunk[at]!);
+      if (search.remaining === 0) return start + at + 1;
     }
-    return undefined;
-  } finally {
-    closeSync(file);
   }
+  return undefined;
 }
 
 function passByte(search: LineSearch, byte: number): void {

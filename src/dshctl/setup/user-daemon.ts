@@ -1,6 +1,7 @@
 /** Starts this host's daemon in a single-user cluster, which needs no root privileges. */
 import type { ChildProcess } from 'node:child_process';
-import { closeSync, mkdirSync, openSync, realpathSync, statSync } from 'node:fs';
+import { mkdirSync, realpathSync, statSync } from 'node:fs';
+import { openFile } from '../../os/streams/descriptor.ts';
 import { DAEMON_SOCKET_NAME } from '../../core/names.ts';
 import { runProgram, startProcess } from '../../os/processes/child-process.ts';
 import { startInBackground } from '../../os/processes/daemonize.ts';
@@ -30,21 +31,17 @@ export async function startUserDaemon(settings: DaemonSettings): Promise<string>
   verifyPrivateDirectory(privatePaths.temporary(), { create: true });
   mkdirSync(runtime, { recursive: true, mode: 0o700 });
   // After a reboot, several callers may try to repair this node at once.
-  const lock = openSync(`${runtime}/start.lock`, 'w');
-  try {
-    runFlock(lock, '--exclusive');
-    const daemons = findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`);
-    const current = daemons.find((daemon) => isUpToDate(daemon, settings));
-    if (current) {
-      const isReloading = signalProcess(current, 'SIGHUP');
-      if (isReloading) return ALREADY_RUNNING;
-    }
-    await stopHostProcesses(daemons);
-    await launchDaemon(settings);
-    return 'dshd was started';
-  } finally {
-    closeSync(lock);
+  using lock = openFile(`${runtime}/start.lock`, 'w');
+  runFlock(lock.fd, '--exclusive');
+  const daemons = findDaemons(`${runtime}/${DAEMON_SOCKET_NAME}`);
+  const current = daemons.find((daemon) => isUpToDate(daemon, settings));
+  if (current) {
+    const isReloading = signalProcess(current, 'SIGHUP');
+    if (isReloading) return ALREADY_RUNNING;
   }
+  await stopHostProcesses(daemons);
+  await launchDaemon(settings);
+  return 'dshd was started';
 }
 
 /**
@@ -121,19 +118,15 @@ function daemonArguments({ name, port, config, runtime }: DaemonSettings): reado
  * directory.
  */
 async function startLockHolder(directory: string, daemonPid: string): Promise<ChildProcess> {
-  const descriptor = openSync(directory, 'r');
-  try {
-    runFlock(descriptor, '--shared');
-    // When a job finishes, Slurm sends SIGTERM to all its processes. The lock holder ignores the
-    // signal, because the setup program stays alive only while this child does. If the lock holder
-    // exited first, the setup program could exit before handling its own SIGTERM.
-    const script = 'trap "" TERM; exec tail --pid="$0" -f /dev/null';
-    return await startProcess(['sh', '-c', script, daemonPid], {
-      detached: true,
-      cwd: '/',
-      stdio: [descriptor, 'ignore', 'ignore'],
-    });
-  } finally {
-    closeSync(descriptor);
-  }
+  using lock = openFile(directory);
+  runFlock(lock.fd, '--shared');
+  // When a job finishes, Slurm sends SIGTERM to all its processes. The lock holder ignores the
+  // signal, because the setup program stays alive only while this child does. If the lock holder
+  // exited first, the setup program could exit before handling its own SIGTERM.
+  const script = 'trap "" TERM; exec tail --pid="$0" -f /dev/null';
+  return await startProcess(['sh', '-c', script, daemonPid], {
+    detached: true,
+    cwd: '/',
+    stdio: [lock.fd, 'ignore', 'ignore'],
+  });
 }

@@ -6,14 +6,14 @@
  *     handovers/ID/removed    the fetched files that the job has removed or shrunk; outlives the record
  *     handovers/LATER_ID      a symbolic link to ID, for a later job of the same chain (`chain.ts`)
  */
-import { closeSync, mkdirSync, openSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { reportError } from '../../cli/output.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
 import { orUndefined } from '../../core/result.ts';
 import type { JobServiceRequest } from '../../core/wire/job-service.ts';
 import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
-import { lockFile } from '../../os/blocking-calls.ts';
+import { acquireLock } from '../../os/blocking-calls.ts';
 import { listIfExists, readLink } from '../../os/read-files.ts';
 import { removeKnownEntries } from '../../os/write-files.ts';
 import { handoverFormat, type HandoverRecord } from './record-format.ts';
@@ -73,15 +73,9 @@ export async function withRecord<Value>(
   use: (record: HandoverRecord) => Promise<Value>,
 ): Promise<Value> {
   checkRecordExists(id);
-  const path = `${records}/${id}`;
-  const lock = openSync(path, 'r');
-  try {
-    lockFile(lock, 'exclusive', path);
-    checkRecordExists(id);
-    return await use(readRecord(id));
-  } finally {
-    closeSync(lock);
-  }
+  using _lock = acquireLock(`${records}/${id}`);
+  checkRecordExists(id);
+  return await use(readRecord(id));
 }
 
 function checkRecordExists(id: string): void {

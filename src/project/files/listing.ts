@@ -1,11 +1,9 @@
 /** Lists and identifies files, on both sides of a copy. */
 import { createHash } from 'node:crypto';
 import {
-  closeSync,
   constants,
   fstatSync,
   lstatSync,
-  openSync,
   readdirSync,
   readlinkSync,
   readSync,
@@ -15,6 +13,7 @@ import { basename, dirname, join } from 'node:path';
 import * as v from 'valibot';
 import { orUndefined } from '../../core/result.ts';
 import type { Infer } from '../../core/schema.ts';
+import { openFile } from '../../os/streams/descriptor.ts';
 import { ignoreMissing } from '../../os/system-error.ts';
 
 /** A file, named relative to the root of its tree. */
@@ -105,15 +104,13 @@ export function getStableVersion(entry: Entry): string {
 export function readDigest(root: string, { name, kind, version }: Entry): string {
   if (kind !== 'file') return formatNonFileDigest(kind, version);
   const hash = createHash('sha256');
-  const file = openSync(`${root}/${name}`, 'r');
-  let length = readSync(file, chunk);
+  using file = openFile(`${root}/${name}`);
+  let length = readSync(file.fd, chunk);
   while (length > 0) {
     hash.update(chunk.subarray(0, length));
-    length = readSync(file, chunk);
+    length = readSync(file.fd, chunk);
   }
-  const { mode } = fstatSync(file);
-  closeSync(file);
-  return formatFileDigest(hash.digest(), mode);
+  return formatFileDigest(hash.digest(), fstatSync(file.fd).mode);
 }
 
 /** Returns the digest of a regular file, given the SHA-256 of its contents. */

@@ -5,7 +5,7 @@
 import { dirname } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { formatNames } from '../../core/text/name-list.ts';
-import { syncFilesystem, withLock } from '../../os/blocking-calls.ts';
+import { acquireLock, syncFilesystem } from '../../os/blocking-calls.ts';
 import { type Base, type BaseUpdate, type RemoteChanges, updateBase } from '../files/base.ts';
 import { type FileUpdate, selectDeferred } from './deferral.ts';
 import { isPrefix } from '../files/file-prefix.ts';
@@ -75,8 +75,8 @@ export async function receiveResults(
 
   return withStaging(staging, async () => {
     const staged = await download(source, staging, listings, selectNames(steps, 'download'));
-    const install = (): InstallResult => commit(staging, target, state, staged);
-    const outcome = state.lockPath ? withLock(state.lockPath, install) : install();
+    using _lock = state.lockPath ? acquireLock(state.lockPath) : undefined;
+    const outcome = commit(staging, target, state, staged);
     return { steps: outcome.steps, error: staged.error ?? outcome.error };
   });
 }

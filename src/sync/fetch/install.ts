@@ -18,7 +18,7 @@ import {
   type Source,
 } from '../../project/receive/receive.ts';
 import type { Target } from '../../project/receive/target.ts';
-import { withLinkLock } from '../state/link-lock.ts';
+import { acquireLinkLock } from '../state/link-lock.ts';
 import { assignTimes, type DownloadContext } from './local-times.ts';
 import { locateTrash, locateWorkspaceRecords } from '../state/state-paths.ts';
 import { findWideningSteps } from './widening.ts';
@@ -58,15 +58,10 @@ export async function installResults(
   };
   const [trash, lockPath] = [locateTrash(root), locateWorkspaceRecords()];
   mkdirSync(lockPath, { recursive: true, mode: 0o700 });
-  const receive = () =>
-    receiveResults(source, target, {
-      ...state,
-      trash,
-      trashesLinks: true,
-      lockPath,
-    });
   const hasLinks = source.changes.some(({ kind }) => kind === 'link');
-  const { steps, error } = await (hasLinks ? withLinkLock(root, 'exclusive', receive) : receive());
+  using _lock = hasLinks ? acquireLinkLock(root, 'exclusive') : undefined;
+  const receiver = { ...state, trash, trashesLinks: true, lockPath };
+  const { steps, error } = await receiveResults(source, target, receiver);
 
   reportTrash(project, steps, trash);
   if (error instanceof InstallError) {

@@ -7,8 +7,11 @@ import { readTail } from '../../os/streams/tail.ts';
 import { readListingLimitBytes } from '../../project/copy/size-limit.ts';
 import { FILTER_SCRIPT, type FilteredLogin } from '../../ssh/filtered-login.ts';
 
-/** A remote shell. Variables, locks and the working directory last from one script to the next. */
-export interface ShellSession {
+/**
+ * A remote shell, which exits when it is disposed of. Variables, locks and the working directory
+ * last from one script to the next.
+ */
+export interface ShellSession extends Disposable {
   /**
    * Runs a script, and returns the fields that it prints, each of which must end with NUL. The
    * script is sent at once, even if earlier ones have not finished.
@@ -20,8 +23,6 @@ export interface ShellSession {
    * Runs a script like `run`, but returns one character for each byte, instead of decoding UTF-8.
    */
   runBinary(script: string): Promise<string[]>;
-  /** Closes the shell's input, so that it exits. */
-  close(): void;
 }
 
 /** A failure on the node or on the way to it, which another node may not have. */
@@ -68,7 +69,7 @@ export async function startShellSession({ host, env }: FilteredLogin): Promise<S
   return {
     run: (script) => runBinary(script).then(decodeFields),
     runBinary,
-    close: () => child.stdin!.end(),
+    [Symbol.dispose]: () => void child.stdin!.end(),
   };
 }
 

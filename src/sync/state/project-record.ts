@@ -7,7 +7,7 @@ import * as v from 'valibot';
 import type { Infer } from '../../core/schema.ts';
 import { isWithin } from '../../core/text/path.ts';
 import { defineRecordFormat } from '../../installation/record-format.ts';
-import { withLock } from '../../os/blocking-calls.ts';
+import { acquireLock } from '../../os/blocking-calls.ts';
 import { listIfExists } from '../../os/read-files.ts';
 import { hashValue } from '../../project/files/listing.ts';
 import { locateProjectRecords } from './state-paths.ts';
@@ -82,20 +82,19 @@ export function updateProjectRecord<Change extends Partial<ProjectRecord>>(
   const directory = locateProjectRecords();
   const path = `${directory}/${hashValue(root)}`;
   mkdirSync(directory, { recursive: true, mode: 0o700 });
-  return withLock(directory, () => {
-    const before = readProjectRecord(root);
-    const result = change(before);
-    const after = { ...before, ...result };
-    const { includes, droppedNames, conflicts, lateEdits } = after;
-    // A path that is included anew must be granted anew.
-    const grants = after.grants.filter((grant) =>
-      includes.some(({ name }) => name === '.' || isWithin(grant.name, name)),
-    );
-    const lists = { includes, droppedNames, conflicts, lateEdits, grants };
-    if (Object.values(lists).every(({ length }) => length === 0)) rmSync(path, { force: true });
-    else projectFormat.write(path, { root, ...lists });
-    return result;
-  });
+  using _lock = acquireLock(directory);
+  const before = readProjectRecord(root);
+  const result = change(before);
+  const after = { ...before, ...result };
+  const { includes, droppedNames, conflicts, lateEdits } = after;
+  // A path that is included anew must be granted anew.
+  const grants = after.grants.filter((grant) =>
+    includes.some(({ name }) => name === '.' || isWithin(grant.name, name)),
+  );
+  const lists = { includes, droppedNames, conflicts, lateEdits, grants };
+  if (Object.values(lists).every(({ length }) => length === 0)) rmSync(path, { force: true });
+  else projectFormat.write(path, { root, ...lists });
+  return result;
 }
 
 /** Returns a project's record, which is empty if nothing is remembered. */

@@ -2,8 +2,8 @@
  * The local record of a workspace. It is kept locally, because the node is not trusted.
  * `record-format.ts` defines how it is stored.
  */
-import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs';
-import { lockFile } from '../../os/blocking-calls.ts';
+import { mkdirSync, rmSync } from 'node:fs';
+import { acquireLock } from '../../os/blocking-calls.ts';
 import { randomName } from '../../os/random-name.ts';
 import { listNames } from '../../os/read-files.ts';
 import { removeKnownEntries } from '../../os/write-files.ts';
@@ -52,13 +52,8 @@ export async function withSyncRecord<Value>(
   const directory = locateWorkspaceRecord(lockPath);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   // The node's lock would not do, because it ends with the connection.
-  const lock = openSync(directory, 'r');
-  try {
-    lockFile(lock, 'exclusive', directory);
-    return await use(loadRecord(directory));
-  } finally {
-    closeSync(lock);
-  }
+  using _lock = acquireLock(directory);
+  return await use(loadRecord(directory));
 }
 
 /** Updates the record's base, without saving it. */

@@ -22,7 +22,7 @@ import { commitUpload } from './commit.ts';
 import type { Comparison, UploadSides } from '../compare/comparison.ts';
 import { findExcluded, isGone, type LocalFiles } from '../compare/file-set.ts';
 import { isIncluded } from '../include-plan.ts';
-import { withLinkLock } from '../state/link-lock.ts';
+import { acquireLinkLock } from '../state/link-lock.ts';
 import { readProjectRecord } from '../state/project-record.ts';
 import { applyUpdates, saveRecord } from '../state/record.ts';
 import { NodeError } from '../node/shell-session.ts';
@@ -37,13 +37,10 @@ type Upload = Comparison<LocalFiles>;
  * @returns False, having changed nothing, if either side is no longer as listed.
  * @throws If an edit cannot be sent.
  */
-export function sendChanges(comparison: Upload): Promise<boolean> {
-  return withLinkLock(comparison.local.root, 'shared', () => planAndUpload(comparison));
-}
-
-async function planAndUpload(comparison: Upload): Promise<boolean> {
+export async function sendChanges(comparison: Upload): Promise<boolean> {
   const { workspace, record, remote, isShared } = comparison;
   const { root, directories: selected } = comparison.local;
+  using _lock = acquireLinkLock(root, 'shared');
   // Since the files were selected, another command may have installed a link.
   if (selected.some((name) => readLocalEntry(root, name)?.kind === 'link')) return false;
 
