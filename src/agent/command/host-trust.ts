@@ -78,7 +78,7 @@ async function accessNamedHost(
     }
   }
 
-  if (!request.skipsMount) return refuse(request, placement);
+  if (request.files === 'mount') return refuse(request, placement);
   const forwardsAgent = /^forwardagent (?!no$)/m.test(config);
   return await accessUntrustedHost(invocation, { ...target, identity, forwardsAgent }, open);
 }

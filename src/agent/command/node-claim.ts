@@ -60,7 +60,7 @@ export class NodeClaim {
     if (refusal) return { type: 'invalid', reason: refusal };
     if (notice) notifier.notifyOncePerBuild(notice);
 
-    this.#needsLocalNode = !request.syncsProject && checkLocalOnly(request, notifier);
+    this.#needsLocalNode = request.files !== 'sync' && checkLocalOnly(request, notifier);
     return { type: 'admitted', unusableNodes: await unusableNodes.listAll(request) };
   }
 

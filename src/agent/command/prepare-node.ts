@@ -64,7 +64,7 @@ export async function prepareNode(
     const launchParameters = planInputFile(request, () => true);
     return { placement, channel, files: { launchParameters } };
   }
-  if (request.skipsMount) return prepareWithoutMount(invocation, placement, access);
+  if (request.files !== 'mount') return prepareWithoutMount(invocation, placement, access);
 
   const result = await prepareRemoteNode(invocation, { placement, channel });
   if (mayReinstall && 'reason' in result && result.isNotInstalled) {
@@ -95,11 +95,11 @@ async function prepareWithoutMount(
   const { request, notifier } = invocation;
   const { channel } = access;
   const { node } = placement;
-  const refresh = request.syncsProject ? refreshNodeLogin(channel) : Promise.resolve();
+  const refresh = request.files === 'sync' ? refreshNodeLogin(channel) : Promise.resolve();
   const login = await refresh.then(() => planNodeLogin(node, channel, notifier)).catch(returnError);
   if (login instanceof Error) return { kind: 'unreachable', reason: login.message };
   const launchParameters = { ...planInputFile(request, () => false), ...login };
-  if (!request.syncsProject) return { ...access, placement, files: { launchParameters } };
+  if (request.files !== 'sync') return { ...access, placement, files: { launchParameters } };
 
   const files = await prepareSyncedFiles({ ...access, invocation, node }, launchParameters);
   return 'reason' in files ? files : { ...access, placement, files };

@@ -70,7 +70,7 @@ function findUnreachable(
   request: JobRequest,
   sharing?: FilesystemSharing,
 ): string | undefined {
-  if (paths.length === 0 || request.skipsMount) return undefined;
+  if (paths.length === 0 || request.files !== 'mount') return undefined;
   const nodeDirectories = [...request.nodeDirectories, ...(sharing?.nodeDirectories ?? [])]
     .filter((path) => path !== '/')
     .map(normalizePath);

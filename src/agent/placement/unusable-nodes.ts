@@ -61,7 +61,8 @@ export function createUnusableNodes(): UnusableNodes {
       hasAnySucceeded = true;
     },
     getNodesToSkip(request) {
-      if (failures.size === 0 || request.only.length > 0 || request.skipsMount) return undefined;
+      if (failures.size === 0 || request.only.length > 0 || request.files !== 'mount')
+        return undefined;
       const oldestMs = performance.now() - RETRY_AFTER_MS;
       for (const [node, { atMs }] of failures) {
         if (atMs < oldestMs) failures.delete(node);

@@ -29,7 +29,7 @@ export function placeWithoutDaemon(
   } catch (error) {
     return { kind: 'refused', reason: (error as Error).message };
   }
-  if (request.syncsProject && !needsQueue(request)) {
+  if (request.files === 'sync' && !needsQueue(request)) {
     return { kind: 'refused', reason: `${reason}; name a host with -H, or run dshctl up HOST...` };
   }
   if (request.requireCluster || needsQueue(request)) return { kind: 'refused', reason };

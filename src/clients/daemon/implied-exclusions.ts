@@ -8,8 +8,8 @@ import type { DaemonLink } from './control-client.ts';
  */
 export async function listImpliedExclusions(
   daemon: DaemonLink,
-  { syncsProject, only }: Pick<Request, 'syncsProject' | 'only'>,
+  { files, only }: Pick<Request, 'files' | 'only'>,
 ): Promise<string[]> {
-  if (!syncsProject || only.length === 1) return [];
+  if (files !== 'sync' || only.length === 1) return [];
   return [(await daemon.about()).node];
 }

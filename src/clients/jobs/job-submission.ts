@@ -46,9 +46,12 @@ export async function validateExclusions(
 
 /** Returns the error for a program that the local node lacks, unless the options select a node's programs. */
 export function findMissingProgramError(request: Request): Error | undefined {
-  const { usesNodeSystem, skipsMount, nodeDirectories, nodeDirectoriesVariable } = request;
+  const { usesNodeSystem, files, nodeDirectories, nodeDirectoriesVariable } = request;
   const mayUseNodePrograms =
-    usesNodeSystem || skipsMount || nodeDirectories.length > 0 || nodeDirectoriesVariable !== '';
+    usesNodeSystem ||
+    files !== 'mount' ||
+    nodeDirectories.length > 0 ||
+    nodeDirectoriesVariable !== '';
   if (!request.missingProgram || mayUseNodePrograms) return undefined;
   return Object.assign(new Error(request.missingProgram), { status: exitStatuses.notFound });
 }
@@ -85,7 +88,7 @@ export async function toSubmission(
 }
 
 async function listExclusions(request: Request, { environment }: Launch): Promise<string[]> {
-  if (!request.syncsProject) return [];
+  if (request.files !== 'sync') return [];
   const daemon = await connectOrStartDaemon(fromEnvironmentEntries(environment));
   return daemon ? listImpliedExclusions(daemon, request).finally(daemon.close) : [];
 }

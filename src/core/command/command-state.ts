@@ -14,8 +14,8 @@ export interface CommandState {
 /** The parts of a request that affect its life cycle. */
 export interface LifeCycleOptions
   extends Pick<Request, 'only' | 'exclude' | 'wait' | 'requireCluster' | 'allowsLocalFallback'>,
-    Pick<Request, 'retries' | 'isRecipe' | 'detached' | 'skipsMount' | 'directory' | 'verbosity'>,
-    Partial<Pick<Request, 'isWarmUp' | 'syncsProject'>> {}
+    Pick<Request, 'retries' | 'isRecipe' | 'detached' | 'files' | 'directory' | 'verbosity'>,
+    Partial<Pick<Request, 'isWarmUp'>> {}
 
 /** Where a command is in its life cycle, with the data that exists only there. */
 export type Phase = Placing | Starting | Running | Stopping | { readonly name: 'finished' };

@@ -59,7 +59,7 @@ function accept(transition: Transition, placement: ChosenNode): Phase {
     effects.push({ type: 'release' });
     return failOrFallBack(transition, `${node} is excluded, and no other node was found`);
   }
-  if (options.syncsProject && !isRemote(placement)) {
+  if (options.files === 'sync' && !isRemote(placement)) {
     effects.push({ type: 'release' });
     return failOrFallBack(transition, `--sync needs a remote node, but ${node} is the local one`);
   }

@@ -98,7 +98,12 @@ function handleFinalFrame(transition: Transition, run: Run, frame: FinalFrame): 
 function handleMissingFiles(transition: Transition, run: Run, reason: string): Phase {
   const { options, observed, effects } = transition;
   const { placement, hasFreshMounts } = run;
-  if (!isRemote(placement) || options.skipsMount || hasFreshMounts || observed.replayObstacle) {
+  if (
+    !isRemote(placement) ||
+    options.files !== 'mount' ||
+    hasFreshMounts ||
+    observed.replayObstacle
+  ) {
     return handleFailedStart(transition, run, { kind: 'files-unavailable', reason });
   }
   effects.push({ type: 'prepare-again', placement });

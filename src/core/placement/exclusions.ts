@@ -5,7 +5,7 @@ import type { Request } from '../wire/request.ts';
 /** The parts of a request that the check depends on. */
 export type ExclusionRequest = Pick<
   Request,
-  'only' | 'excludeOptions' | 'excludeVariable' | 'enclosingJob' | 'syncsProject'
+  'only' | 'excludeOptions' | 'excludeVariable' | 'enclosingJob' | 'files'
 >;
 
 /** The result of the check. Each message is one line, and both are absent if all names are nodes. */
@@ -25,7 +25,7 @@ export interface ExclusionCheck {
 export function checkExclusions(
   request: ExclusionRequest,
   nodes: readonly string[] | undefined,
-  copiesProject = request.syncsProject,
+  copiesProject = request.files === 'sync',
 ): ExclusionCheck {
   // Such a command is not placed at all, and says so.
   if (!nodes && request.only.length === 0) return {};

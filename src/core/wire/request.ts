@@ -176,10 +176,20 @@ export const requestVariables = [
 /** The prefixes of further such variables. */
 export const requestVariablePrefixes = ['SSH_', 'KRB5', 'AWS_'];
 
+/**
+ * Where a command's files come from: the mount of the caller's, the node's own (`--no-mount`), or a
+ * copy of the project (`--sync`).
+ */
+export type FileSource = 'mount' | 'node' | 'sync';
+
 /** A client's request to run a command: its fields, with the lists and the resource request interpreted. */
 export interface Request
-  extends Omit<FieldValues<typeof requestFields>, 'parent' | 'paths' | 'descriptors'> {
+  extends Omit<
+    FieldValues<typeof requestFields>,
+    'parent' | 'paths' | 'descriptors' | 'skipsMount' | 'syncsProject'
+  > {
   readonly command: Uint8Array;
+  readonly files: FileSource;
   readonly paths: readonly PathFacts[];
   readonly descriptors: readonly DescriptorFacts[];
   readonly cpus: number;
@@ -218,6 +228,7 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
     // V8 takes longer to copy this many properties than to decode them.
     value: Object.assign(fields.value, {
       command,
+      files: toFileSource(fields.value),
       cpus,
       wait,
       parent: parseParent(parent),
@@ -227,4 +238,9 @@ export function decodeRequest(bytes: Uint8Array): Result<Request> {
       descriptors: descriptors.map(({ value }) => value),
     }),
   };
+}
+
+function toFileSource(fields: FieldValues<typeof requestFields>): FileSource {
+  if (fields.syncsProject) return 'sync';
+  return fields.skipsMount ? 'node' : 'mount';
 }

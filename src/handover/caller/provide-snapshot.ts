@@ -158,5 +158,5 @@ function describeUse(
 function isNodeOnly(request: Request, root: string, copy: string): boolean {
   const hidesSnapshot = (path: string): boolean =>
     path === root || path === process.cwd() || isWithin(copy, path);
-  return request.skipsMount || listNodeDirectories(request).some(hidesSnapshot);
+  return request.files !== 'mount' || listNodeDirectories(request).some(hidesSnapshot);
 }

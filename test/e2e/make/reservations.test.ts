@@ -58,7 +58,7 @@ function createRecipePlacer() {
     placer.close();
   });
   const command = encodeFields(commandFields, { arguments: ['cc'], directory: '/' });
-  const parsed = parseRequest(encodeRequest({ command, remoteShell: 'ssh', skipsMount: true }));
+  const parsed = parseRequest(encodeRequest({ command, remoteShell: 'ssh', files: 'node' }));
   if (!parsed.ok) throw new Error(parsed.reason);
   return async (changes: Partial<JobRequest & BuildProfile> = {}) => {
     const request = { ...parsed.value, ...changes };

@@ -136,16 +136,12 @@ const steps = fc.record({
 /** Lists a workspace through a caller's cache. Without a caller, each script runs as it is. */
 async function list(sync: LocalSync, lockPath: string, caller?: string) {
   const peer = sync.createPeer('one');
-  const shell = await startShellSession(peer);
-  try {
-    const cache = new ListingCache(shell, `${sync.home}/caches/${caller}`);
-    if (!caller) cache.run = (_name, script) => shell.run(script);
-    const workspace = await reopenWorkspace({ peer, shell, cache }, sync.project, lockPath);
-    const scope = readFileSet(sync.project, ['data'], ['.']);
-    return await listWorkspace(workspace, scope, caller ? startListing(cache) : undefined);
-  } finally {
-    shell.close();
-  }
+  using shell = await startShellSession(peer);
+  const cache = new ListingCache(shell, `${sync.home}/caches/${caller}`);
+  if (!caller) cache.run = (_name, script) => shell.run(script);
+  const workspace = await reopenWorkspace({ peer, shell, cache }, sync.project, lockPath);
+  const scope = readFileSet(sync.project, ['data'], ['.']);
+  return await listWorkspace(workspace, scope, caller ? startListing(cache) : undefined);
 }
 
 test('a listing through the cache equals a full one', options, async () => {

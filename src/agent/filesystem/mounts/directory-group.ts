@@ -12,8 +12,8 @@ const SETGID_BIT = 0o2000;
  * Returns whether placement must skip the nodes that map a single ID. It does not if the user has
  * chosen the nodes, or if no new file could get the directory's group, as in /tmp.
  */
-export async function needsIdMap({ directory, only, skipsMount }: JobRequest): Promise<boolean> {
-  if (only.length > 0 || skipsMount) return false;
+export async function needsIdMap({ directory, only, files }: JobRequest): Promise<boolean> {
+  if (only.length > 0 || files !== 'mount') return false;
   const status = await withMountLock(directory, () => stat(directory)).catch(() => undefined);
   if (status === undefined || status.gid === process.getgid!()) return false;
   return (

@@ -117,7 +117,7 @@ describe('without a daemon', () => {
   test('-H tries the named hosts in order', async () => {
     harness = await startHarness(programs, []);
     await harness.daemon.close();
-    const client = harness.run('exit 3', { only: ['refusing', 'ann@h2', 'h3'], skipsMount: true });
+    const client = harness.run('exit 3', { only: ['refusing', 'ann@h2', 'h3'], files: 'node' });
     expect(await client.take('placed')).toMatchObject({ node: 'ann@h2' });
     expect(await client.takeFinalFrame()).toMatchObject({ status: 3 });
   });

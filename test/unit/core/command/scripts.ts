@@ -62,7 +62,7 @@ export const defaultOptions: LifeCycleOptions = {
   allowsLocalFallback: false,
   retries: 0,
   isRecipe: false,
-  skipsMount: false,
+  files: 'mount',
   directory: '/src',
   verbosity: 0,
 };

@@ -76,7 +76,7 @@ testScripts([
     'starting | prepare-again h2',
   ],
   ['only once', [starting, missingFiles, missingFiles], NEXT_NODE],
-  ['not with --no-mount', [{ skipsMount: true }, starting, missingFiles], NEXT_NODE],
+  ['not with --no-mount', [{ files: 'node' }, starting, missingFiles], NEXT_NODE],
   ['not on the local node', [admitted, placed('home'), missingFiles], /^placing/],
   [
     'no attempt follows one that has taken input',

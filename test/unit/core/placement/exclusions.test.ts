@@ -12,7 +12,7 @@ const plain: ExclusionRequest = {
   excludeOptions: [],
   excludeVariable: undefined,
   enclosingJob: undefined,
-  syncsProject: false,
+  files: 'mount',
 };
 const typo = 'unknown node keplr; did you mean kepler?';
 
@@ -34,7 +34,7 @@ test.each<[string, Partial<ExclusionRequest>, string[] | undefined, ExclusionChe
   ],
   [
     'a path gets a hint with --sync',
-    { only: ['pod'], excludeOptions: ['data'], syncsProject: true },
+    { only: ['pod'], excludeOptions: ['data'], files: 'sync' },
     undefined,
     { refusal: expect.stringMatching(/data is no host of -H.* make git ignore it/) },
   ],
