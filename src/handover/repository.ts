@@ -7,9 +7,10 @@ import { dirname } from 'node:path';
 import { openFile } from '../os/streams/descriptor.ts';
 import type { AccessCheck } from '../export-policy/path-access.ts';
 import { joinRecords, listGit, runGit } from '../project/files/git.ts';
-import { listAncestors, readEntry } from '../project/files/listing.ts';
+import { readEntry } from '../project/files/listing.ts';
 import { listOmitted } from '../project/copy/selection.ts';
 import type { Tree } from '../project/copy/tree.ts';
+import { listAncestors } from '../project/files/names.ts';
 
 /** An entry of the index, or of HEAD's tree. */
 interface GitEntry {

@@ -7,7 +7,9 @@ import type { Request } from '../core/wire/request.ts';
 import { type AccessCheck, loadAccessCheck } from '../export-policy/path-access.ts';
 import { findProgram } from '../os/processes/program-search.ts';
 import { listNames } from '../os/read-files.ts';
-import { findRealPath, hashValue, listTree } from '../project/files/listing.ts';
+import { hashValue } from '../project/files/digest.ts';
+import { createLinkEntry, toStoredEntry } from '../project/files/entry.ts';
+import { findRealPath, listTree } from '../project/files/listing.ts';
 import {
   findAlias,
   findProjectRoot,
@@ -140,7 +142,7 @@ function leaveEmpty({ entries, directories, ignored }: Selection, top: string): 
 /** Adds a link that keeps an environment such as .venv reachable under its name. */
 function linkEnvironment(selection: Selection, root: string, name: string): Selection {
   return {
-    entries: [...selection.entries, { name, kind: 'link', size: 0, version: `${root}/${name}` }],
+    entries: [...selection.entries, createLinkEntry(name, `${root}/${name}`)],
     directories: selection.directories.filter((each) => each !== name),
     ignored: selection.ignored,
   };
@@ -168,7 +170,7 @@ export function nameEnvironments({ environments }: Snapshot, inputs: unknown): s
   let version = hashValue(inputs);
   for (const tree of environments) {
     // An environment may refer to those before it, so its version includes theirs.
-    version = hashValue([version, tree]);
+    version = hashValue([version, { ...tree, entries: tree.entries.map(toStoredEntry) }]);
     names.push(`${hashValue(tree.root)}-${version}`);
   }
   return names;

@@ -5,13 +5,11 @@ import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { buildHostScript } from '../installation/installation.ts';
 import { findRejection } from '../project/files/base.ts';
+import { readDigest } from '../project/files/digest.ts';
+import type { Entry } from '../project/files/entry.ts';
 import { isForbiddenName } from '../project/files/fetchable.ts';
-import {
-  type Entry,
-  isBytecode,
-  readDigest,
-  readReachableEntry,
-} from '../project/files/listing.ts';
+import { readReachableEntry } from '../project/files/listing.ts';
+import { isBytecode } from '../project/files/names.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
 import { removeListings } from './node/listing-cache.ts';
 import { migrateTrash } from './compare/migration.ts';

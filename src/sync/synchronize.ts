@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { formatNames } from '../core/text/name-list.ts';
 import { formatSize } from '../core/text/quantity.ts';
 import { describeRemoval } from '../installation/node-storage.ts';
-import { sumSizes } from '../project/files/listing.ts';
+import { sumSizes } from '../project/files/entry.ts';
 import { describeOmitted } from '../project/copy/selection.ts';
 import type { CommandContext, Comparison } from './compare/comparison.ts';
 import { reportUnresolved } from './state/conflicts.ts';

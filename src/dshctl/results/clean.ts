@@ -16,7 +16,7 @@ import {
 import { listResults, loadBase } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { findRemoteChanges } from '../../project/files/base.ts';
-import type { Entry } from '../../project/files/listing.ts';
+import type { Entry } from '../../project/files/entry.ts';
 import { readLocalDigest } from '../../project/receive/target.ts';
 import { selectRecordIds } from './record-ids.ts';
 import { isStorageName, removeStorage } from './storage.ts';

@@ -22,6 +22,7 @@ import { type JobResults, listResults, loadBase } from '../../handover/caller/re
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { describeError } from '../../os/system-error.ts';
 import { findRemoteChanges, serializeBase } from '../../project/files/base.ts';
+import { type Entry, sumSizes } from '../../project/files/entry.ts';
 import { InstallError } from '../../project/receive/install.ts';
 import {
   groupByReason,
@@ -29,7 +30,7 @@ import {
   keepLargerFiles,
   selectEntries,
 } from '../../project/receive/install-plan.ts';
-import { type Entry, findRealPath, readEntry, sumSizes } from '../../project/files/listing.ts';
+import { findRealPath, readEntry, readLocalEntry } from '../../project/files/listing.ts';
 import { describeDeferred, describeShrunk, receiveResults } from '../../project/receive/receive.ts';
 import {
   createResultsDirectory,
@@ -39,7 +40,7 @@ import {
   RESULTS_PARENT_NAME,
 } from '../../project/copy/results-directory.ts';
 import { InterruptedError } from '../../project/files/rsync.ts';
-import { PROTECTED_REASON, readLocalEntry } from '../../project/receive/target.ts';
+import { PROTECTED_REASON } from '../../project/receive/target.ts';
 import { withoutTaskSuffix } from '../jobs/job-id.ts';
 import { selectRecordIds } from './record-ids.ts';
 

@@ -10,8 +10,9 @@ import {
   updateBase,
 } from '../../project/files/base.ts';
 import { deliverySchema, recordDelivery } from '../../project/files/deliveries.ts';
-import { DIRECTORY_DIGEST, listAllAncestors } from '../../project/files/listing.ts';
+import { DIRECTORY_DIGEST } from '../../project/files/digest.ts';
 import { readDirectoryInode } from '../../project/copy/results-directory.ts';
+import { listAllAncestors } from '../../project/files/names.ts';
 
 /** The record of what has been transferred for a snapshot, in both directions. */
 export type HandoverRecord = Infer<typeof recordSchema>;

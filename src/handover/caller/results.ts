@@ -7,18 +7,14 @@ import {
   type StoredBase,
   updateBase,
 } from '../../project/files/base.ts';
+import { DIRECTORY_DIGEST } from '../../project/files/digest.ts';
+import { type Entry, parseEntry, storedEntrySchema } from '../../project/files/entry.ts';
 import { findLinkProblem } from '../../project/files/fetchable.ts';
-import {
-  DIRECTORY_DIGEST,
-  type Entry,
-  entrySchema,
-  isBytecode,
-  listAllAncestors,
-  listAncestors,
-} from '../../project/files/listing.ts';
+import { readLocalEntry } from '../../project/files/listing.ts';
+import { isBytecode, listAllAncestors, listAncestors } from '../../project/files/names.ts';
 import type { Source } from '../../project/receive/receive.ts';
 import { receiveFiles } from '../../project/files/rsync.ts';
-import { readLocalDigest, readLocalEntry, settleDownloads } from '../../project/receive/target.ts';
+import { readLocalDigest, settleDownloads } from '../../project/receive/target.ts';
 import type { HandoverRecord, SubmittedFile } from './record-format.ts';
 import type { HandoverSession } from './session.ts';
 
@@ -68,9 +64,9 @@ export async function listResults(
 }
 
 async function listSnapshot(session: HandoverSession, directory: string): Promise<Entry[]> {
-  const entries = v.parse(v.array(entrySchema), await session.call('list', directory));
+  const entries = v.parse(v.array(storedEntrySchema), await session.call('list', directory));
   const top = entries.find(({ name }) => name === '.');
-  if (top?.kind === 'directory') return entries;
+  if (top?.kind === 'directory') return entries.map((entry) => parseEntry('node', entry));
   throw new Error(`${directory} is ${top ? 'unreadable' : 'missing'} on ${session.node}`);
 }
 

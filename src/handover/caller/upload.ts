@@ -6,13 +6,9 @@ import { join } from 'node:path';
 import { formatSize } from '../../core/text/quantity.ts';
 import type { AccessCheck } from '../../export-policy/path-access.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
-import {
-  type Entry,
-  hashValue,
-  listTree,
-  readDigest,
-  sumSizes,
-} from '../../project/files/listing.ts';
+import { hashValue, readDigest } from '../../project/files/digest.ts';
+import { type Entry, sumSizes, toStoredEntry } from '../../project/files/entry.ts';
+import { listTree } from '../../project/files/listing.ts';
 import { InterruptedError, sendFiles } from '../../project/files/rsync.ts';
 import { readSizeLimitBytes, sumTreeSizes } from '../../project/copy/size-limit.ts';
 import { selectSendable, type Tree } from '../../project/copy/tree.ts';
@@ -150,7 +146,8 @@ async function sendEnvironment(
   const reuse = basis ? ['--checksum', `--link-dest=${basis}`] : [];
   await send(session, upload, entries, ['--chmod=Fa-w', ...reuse]);
 
-  if (hashValue(listEnvironment(root).entries) !== hashValue(upload.entries)) {
+  const hash = (tree: Tree): string => hashValue(tree.entries.map(toStoredEntry));
+  if (hash(listEnvironment(root)) !== hash(upload)) {
     throw new Error(`${root} has changed during the transfer; submit the job again`);
   }
 }

@@ -3,7 +3,8 @@ import { closeSync, constants, lstatSync, openSync } from 'node:fs';
 import { orUndefined } from '../../core/result.ts';
 import { randomName } from '../../os/random-name.ts';
 import { listNames, listNumericNames, readLink, readText } from '../../os/read-files.ts';
-import { type Entry, readEntry } from '../../project/files/listing.ts';
+import type { Entry } from '../../project/files/entry.ts';
+import { readEntry } from '../../project/files/listing.ts';
 import { matchWriters, parseWritableInodes, type Writer } from '../../project/files/writers.ts';
 
 /**

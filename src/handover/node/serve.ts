@@ -18,7 +18,9 @@ import { listNumericNames, readLink, readText } from '../../os/read-files.ts';
 import { readLines } from '../../os/streams/line-splitter.ts';
 import { printLine } from '../../os/streams/print.ts';
 import { printJson } from '../../cli/output.ts';
-import { listTree, readDigest, readDigests } from '../../project/files/listing.ts';
+import { readDigest, readDigests } from '../../project/files/digest.ts';
+import { toStoredEntry } from '../../project/files/entry.ts';
+import { listTree } from '../../project/files/listing.ts';
 import { logHandoverError, logIfHandoverBug } from '../error-log.ts';
 import { identify } from '../paths.ts';
 import { greeting, HANDOVER_VERSION, parseGreeting } from '../protocol.ts';
@@ -81,7 +83,10 @@ const handlers = {
   },
   link: createLinks,
   digest: (root: string) =>
-    listTree(root, '.').map((entry) => ({ ...entry, digest: readDigest(root, entry) })),
+    listTree(root, '.').map((entry) => ({
+      ...toStoredEntry(entry),
+      digest: readDigest(root, entry),
+    })),
   install: store.installEnvironment,
   async submit(handover: Handover) {
     const { directory, environments } = pending!;
@@ -93,7 +98,7 @@ const handlers = {
   confirm() {
     pending = undefined;
   },
-  list: (root: string) => markOpenFiles(root, store.listSnapshot(root)),
+  list: (root: string) => markOpenFiles(root, store.listSnapshot(root)).map(toStoredEntry),
   hash: readDigests,
   listChanging,
   findCommits,

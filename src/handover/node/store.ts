@@ -35,8 +35,10 @@ import { defineRecordFormat } from '../../installation/record-format.ts';
 import { hasAccess, isWritable, listIfExists } from '../../os/read-files.ts';
 import { describeReason, ignoreMissing } from '../../os/system-error.ts';
 import { removeTree } from '../../os/write-files.ts';
+import { hashValue } from '../../project/files/digest.ts';
+import { createUnreadableEntry, type Entry } from '../../project/files/entry.ts';
 import { isInRepository } from '../../project/files/git.ts';
-import { type Entry, hashValue, listTree } from '../../project/files/listing.ts';
+import { listTree } from '../../project/files/listing.ts';
 import { type Relocation, relocateEnvironment } from './relocation.ts';
 import { lockFile, syncFilesystem, tryLockFile } from '../../os/blocking-calls.ts';
 
@@ -172,7 +174,7 @@ export function listSnapshot(directory: string): Entry[] {
   const isUnreadable = ({ name, kind }: Entry): boolean =>
     kind === 'file' && !hasAccess(`${job}/${name}`, constants.R_OK) && existsSync(`${job}/${name}`);
   return listTree(job, '.', NOT_RESULTS)
-    .map((entry): Entry => (isUnreadable(entry) ? { ...entry, kind: 'other' } : entry))
+    .map((entry): Entry => (isUnreadable(entry) ? createUnreadableEntry(entry.name) : entry))
     .map((entry) => ({ ...entry, name: relative(directory, `${job}/${entry.name}`) || '.' }))
     .filter(({ name }) => !['..', '__pycache__'].includes(basename(name)));
 }

@@ -4,17 +4,10 @@ import { homedir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
 import { isWithin } from '../../core/text/path.ts';
+import type { Entry } from '../files/entry.ts';
 import { joinRecords, listGit } from '../files/git.ts';
-import {
-  type Entry,
-  findRealPath,
-  joinName,
-  listAllAncestors,
-  listAncestors,
-  listTree,
-  readEntry,
-  trimSlash,
-} from '../files/listing.ts';
+import { findRealPath, listTree, readEntry } from '../files/listing.ts';
+import { joinName, listAllAncestors, listAncestors, trimSlash } from '../files/names.ts';
 import { isResultsDirectory } from './results-directory.ts';
 
 /** The chosen part of a directory. All names are relative to that directory. */

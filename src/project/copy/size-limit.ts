@@ -1,6 +1,6 @@
 /** Keeps a forgotten data set from being copied along with the project. */
 import { formatSize, parseSizeBytes } from '../../core/text/quantity.ts';
-import { sumSizes } from '../files/listing.ts';
+import { sumSizes } from '../files/entry.ts';
 import type { Tree } from './tree.ts';
 
 type SizedTree = Pick<Tree, 'root' | 'entries'>;

@@ -2,8 +2,9 @@
 import { realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { AccessCheck } from '../../export-policy/path-access.ts';
+import type { Entry } from '../files/entry.ts';
 import { dependsOnLocation } from '../files/fetchable.ts';
-import { type Entry, findRealPath, readEntry } from '../files/listing.ts';
+import { findRealPath, readEntry } from '../files/listing.ts';
 import type { Selection } from './selection.ts';
 
 /** A directory to copy. */
@@ -19,7 +20,8 @@ export interface Tree extends Selection {
 /** Returns the tree of the chosen part of a directory. Throws if that does not exist. */
 export function createTree(alias: string, { entries, directories, ignored }: Selection): Tree {
   const root = realpathSync(alias);
-  const links = entries.filter(dependsOnLocation).map(({ name, version: text }) => {
+  const all = entries.filter((entry) => entry.kind === 'link');
+  const links = all.filter(dependsOnLocation).map(({ name, text }) => {
     const target = findRealPath(`${root}/${name}`) ?? resolve(root, dirname(name), text);
     return [name, target] as const;
   });

@@ -4,7 +4,8 @@
  * filesystem.
  */
 import * as v from 'valibot';
-import { DIRECTORY_DIGEST, type Entry } from './listing.ts';
+import { DIRECTORY_DIGEST } from './digest.ts';
+import type { Entry } from './entry.ts';
 
 /** The state of one pair of directories. Each map is keyed by a name relative to them. */
 export interface Base {

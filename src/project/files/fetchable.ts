@@ -1,6 +1,6 @@
 /** Decides which of a node's entries can be fetched at all. This file touches no filesystem. */
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
-import type { Entry } from './listing.ts';
+import type { Entry, LinkEntry } from './entry.ts';
 
 const FORBIDDEN_NAME = /(?:^|\/)(?:\.{0,2}|\.git[. ]*|git~1|\.dsh-fetch-\w+)(?:\/|$)|\0/i;
 /**
@@ -43,33 +43,34 @@ export function isTooLong(name: string): boolean {
 
 /** Returns why a link's destination keeps it from being fetched, if it does. */
 export function findLinkProblem(remoteRoot: string, entry: Entry): string | undefined {
-  const { kind, version } = entry;
-  if (kind !== 'link') return undefined;
-  if (version.includes('\ufffd')) return 'it links to a name that is not UTF-8';
+  if (entry.kind !== 'link') return undefined;
+  const { text } = entry;
+  if (text.includes('\ufffd')) return 'it links to a name that is not UTF-8';
 
   // Such a text cannot be resolved without knowing whether the name before `..` is a link.
-  if (/(?:^|\/)(?!\.\.?\/)[^/]+\/(?:\.?\/)*\.\.(?:\/|$)/.test(version)) {
-    return `it links to ${version}, which may be outside the project`;
+  if (/(?:^|\/)(?!\.\.?\/)[^/]+\/(?:\.?\/)*\.\.(?:\/|$)/.test(text)) {
+    return `it links to ${text}, which may be outside the project`;
   }
   const [, destination] = resolveLink(remoteRoot, entry);
   const linkedName = relative(remoteRoot, destination);
   const isInside = linkedName === '' || !isForbiddenName(linkedName);
-  return isInside ? undefined : `it links to ${version}, outside the project`;
+  return isInside ? undefined : `it links to ${text}, outside the project`;
 }
 
 /** Returns the local text of a fetchable link. One that depends on the project's path becomes relative. */
-export function toLocalLinkText(remoteRoot: string, entry: Entry): string {
-  if (entry.version !== '' && !dependsOnLocation(entry)) return entry.version;
+export function toLocalLinkText(remoteRoot: string, entry: LinkEntry): string {
+  if (entry.text !== '' && !dependsOnLocation(entry)) return entry.text;
   return relative(...resolveLink(remoteRoot, entry)) || '.';
 }
 
 /** Returns whether an entry is a link that means something else in a copy of its tree. */
-export function dependsOnLocation({ name, kind, version: text }: Entry): boolean {
-  return kind === 'link' && (isAbsolute(text) || join(dirname(name), text).startsWith('..'));
+export function dependsOnLocation(entry: Entry): boolean {
+  if (entry.kind !== 'link') return false;
+  return isAbsolute(entry.text) || join(dirname(entry.name), entry.text).startsWith('..');
 }
 
 /** Returns the absolute paths on the node of a link's directory and of its destination. */
-function resolveLink(remoteRoot: string, { name, version }: Entry): [string, string] {
+function resolveLink(remoteRoot: string, { name, text }: LinkEntry): [string, string] {
   const parent = resolve(remoteRoot, dirname(name));
-  return [parent, resolve(parent, version)];
+  return [parent, resolve(parent, text)];
 }

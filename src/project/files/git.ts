@@ -3,7 +3,7 @@ import type { SpawnSyncOptions } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { runProcessSync } from '../../os/processes/child-process.ts';
 import { requireProgram } from '../../os/processes/program-search.ts';
-import { listAncestors } from './listing.ts';
+import { listAncestors } from './names.ts';
 
 /** The options of `spawnSync`. */
 export interface GitOptions extends SpawnSyncOptions {

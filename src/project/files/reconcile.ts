@@ -3,14 +3,9 @@
  * with their base. This file touches no filesystem. The model is Mutagen's reconciler.
  */
 import { type Base, type BaseUpdate, findRejection } from './base.ts';
-import {
-  DIRECTORY_DIGEST,
-  type Entry,
-  formatNonFileDigest,
-  groupByParent,
-  isBytecode,
-  listAncestors,
-} from './listing.ts';
+import { DIRECTORY_DIGEST, formatNonFileDigest } from './digest.ts';
+import type { Entry } from './entry.ts';
+import { groupByParent, isBytecode, listAncestors } from './names.ts';
 
 /**
  * The contents of one side. It must include the ancestors and children of the entries that may be

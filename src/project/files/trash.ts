@@ -11,7 +11,8 @@ import {
 import { dirname } from 'node:path';
 import { syncFilesystem } from '../../os/blocking-calls.ts';
 import { hasCode } from '../../os/system-error.ts';
-import { listAncestors, readEntry } from './listing.ts';
+import { readEntry } from './listing.ts';
+import { listAncestors } from './names.ts';
 
 /**
  * Moves a file or a link to `trash/name`. If that is taken, it becomes `trash/~2~/name`, and so on.
@@ -44,9 +45,9 @@ function isFree(trash: string, name: string): boolean {
 
 function moveAcrossFilesystems(root: string, name: string, destination: string): void {
   const source = `${root}/${name}`;
-  const { kind, version } = readEntry(root, name)!;
-  if (kind === 'link') {
-    symlinkSync(version, destination);
+  const entry = readEntry(root, name)!;
+  if (entry.kind === 'link') {
+    symlinkSync(entry.text, destination);
   } else {
     const { atime, mtime } = lstatSync(source);
     // On failure, this removes the partial copy.
@@ -54,7 +55,7 @@ function moveAcrossFilesystems(root: string, name: string, destination: string):
     utimesSync(destination, atime, mtime);
   }
   syncFilesystem(dirname(destination));
-  if (readEntry(root, name)?.version !== version) {
+  if (readEntry(root, name)?.version !== entry.version) {
     throw new Error('it has just been changed locally');
   }
   rmSync(source);

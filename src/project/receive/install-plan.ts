@@ -3,8 +3,10 @@
  * collects the local listing, and `install.ts` performs the steps.
  */
 import type { Base, BaseUpdate, RemoteChanges } from '../files/base.ts';
+import { formatNonFileDigest } from '../files/digest.ts';
+import type { Entry } from '../files/entry.ts';
 import { explainSkip, toLocalLinkText } from '../files/fetchable.ts';
-import { type Entry, formatNonFileDigest, isAtOrBelow, listAncestors } from '../files/listing.ts';
+import { isAtOrBelow, listAncestors } from '../files/names.ts';
 import { type Conflict, type Listing, type Reconciliation, reconcile } from '../files/reconcile.ts';
 
 /** The node's changes, which are untrusted. Each map and set is keyed by the name of an entry. */
@@ -137,7 +139,7 @@ function listRemote(
   const digests = new Map(remoteDigests);
   for (const entry of changes.filter(({ name, kind }) => kind !== 'file' && names.has(name))) {
     const kind = entry.kind === 'link' ? 'link' : 'directory';
-    const text = kind === 'link' ? toLocalLinkText(remoteRoot, entry) : '';
+    const text = entry.kind === 'link' ? toLocalLinkText(remoteRoot, entry) : '';
     digests.set(entry.name, formatNonFileDigest(kind, text));
   }
   return { entries, digests, pinnedNames: new Set() };
@@ -162,13 +164,13 @@ function planDownload(
   entry: Entry,
   removedNames: ReadonlySet<string>,
 ): InstallStep {
-  const { name, kind } = entry;
+  const { name } = entry;
   const digest = remote.digests.get(name);
   if (digest === undefined) return { entry, action: 'download' };
   if (digest === local.digests.get(name)) return { entry, action: 'touch', digest };
   const isNew = !local.entries.has(name) || removedNames.has(name);
   const step = { entry, action: 'install', digest, isNew } as const;
-  return kind === 'link' ? { ...step, linkText: toLocalLinkText(remoteRoot, entry) } : step;
+  return entry.kind === 'link' ? { ...step, linkText: toLocalLinkText(remoteRoot, entry) } : step;
 }
 
 function planConflict(

@@ -4,20 +4,16 @@ import { setModificationTime } from '../../os/blocking-calls.ts';
 import { describeError } from '../../os/system-error.ts';
 import { removeTree } from '../../os/write-files.ts';
 import type { BaseUpdate } from '../files/base.ts';
+import { readDigest } from '../files/digest.ts';
+import { type Entry, getStableVersion } from '../files/entry.ts';
+import { isBytecode } from '../files/names.ts';
 import {
   describeBlockingEntry,
   type InstallStep,
   type Listings,
   listRequiredDirectories,
 } from './install-plan.ts';
-import {
-  type Entry,
-  getStableVersion,
-  isBytecode,
-  parseTimes,
-  readDigest,
-  readEntry,
-} from '../files/listing.ts';
+import { readEntry } from '../files/listing.ts';
 import type { Listing } from '../files/reconcile.ts';
 import type { Staging } from './staging.ts';
 import { moveToTrash } from '../files/trash.ts';
@@ -140,8 +136,8 @@ function stageLink(staging: Staging, text: string): string {
 
 /** Returns the version of an installed file, if it is still the staged one. A rename changes the ctime. */
 function findVersion(staged: Entry, installed: Entry | undefined): string | undefined {
-  if (installed?.kind !== 'file' || installed.size !== staged.size) return undefined;
-  const isSame = parseTimes(installed).mtimeMs === parseTimes(staged).mtimeMs;
+  if (installed?.kind !== 'file' || staged.kind !== 'file') return undefined;
+  const isSame = installed.size === staged.size && installed.mtimeMs === staged.mtimeMs;
   return isSame ? getStableVersion(installed) : undefined;
 }
 

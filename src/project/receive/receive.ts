@@ -7,6 +7,9 @@ import { setImmediate } from 'node:timers/promises';
 import { formatNames } from '../../core/text/name-list.ts';
 import { acquireLock, syncFilesystem } from '../../os/blocking-calls.ts';
 import { type Base, type BaseUpdate, type RemoteChanges, updateBase } from '../files/base.ts';
+import { readDigests } from '../files/digest.ts';
+import type { Entry } from '../files/entry.ts';
+import { isAtOrBelow } from '../files/names.ts';
 import { type FileUpdate, selectDeferred } from './deferral.ts';
 import { isPrefix } from '../files/file-prefix.ts';
 import { type Installation, type InstallResult, performSteps } from './install.ts';
@@ -18,7 +21,6 @@ import {
   selectEntries,
   selectNames,
 } from './install-plan.ts';
-import { type Entry, isAtOrBelow, readDigests } from '../files/listing.ts';
 import { planSafely } from './refusals.ts';
 import { InterruptedError, INTERRUPTING_SIGNALS } from '../files/rsync.ts';
 import { createStaging, locateStaging, removeStaging, type Staging } from './staging.ts';

@@ -1,9 +1,10 @@
 /** Takes the steps that a node must not cause out of a plan. They are known only once the files have arrived. */
+import { listAncestors } from '../files/names.ts';
 import type { InstallPlan, Listings } from './install-plan.ts';
-import { listAncestors } from '../files/listing.ts';
+import { readLocalEntry } from '../files/listing.ts';
 import { findRepositoryParts, REPOSITORY_REASON } from './repository-parts.ts';
 import type { Staging } from './staging.ts';
-import { readLocalEntry, type Target } from './target.ts';
+import type { Target } from './target.ts';
 
 /** Plans the steps, and plans again without those that must be refused, until there are none. */
 export function planSafely(

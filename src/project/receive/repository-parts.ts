@@ -3,8 +3,8 @@
  * would then obey a `config` in it, which can name programs. This file touches no filesystem.
  */
 import { basename, dirname } from 'node:path';
+import { joinName, listAllAncestors } from '../files/names.ts';
 import { type InstallStep, selectEntries, selectNames } from './install-plan.ts';
-import { joinName, listAllAncestors } from '../files/listing.ts';
 
 /** The reason for refusing such a result. */
 export const REPOSITORY_REASON = 'git would take its directory for a repository';

@@ -4,7 +4,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import { removeTree } from '../../os/write-files.ts';
-import { hashValue } from '../files/listing.ts';
+import { hashValue } from '../files/digest.ts';
 
 /** A staging directory. It is inside its target, so that files can be renamed into place. */
 export interface Staging {

@@ -4,15 +4,12 @@ import { orUndefined } from '../../core/result.ts';
 import type { AccessCheck } from '../../export-policy/path-access.ts';
 import { describeError, ignoreInaccessible } from '../../os/system-error.ts';
 import { type Base, type BaseUpdate, updateBase } from '../files/base.ts';
+import { readDigest } from '../files/digest.ts';
+import { createUnreadableEntry, type Entry, getStableVersion } from '../files/entry.ts';
 import { isForbiddenName } from '../files/fetchable.ts';
+import { listAncestors } from '../files/names.ts';
 import type { InstallStep, Listings, Results, TargetListing } from './install-plan.ts';
-import {
-  type Entry,
-  getStableVersion,
-  listAncestors,
-  readDigest,
-  readEntry,
-} from '../files/listing.ts';
+import { readEntry, readLocalEntry } from '../files/listing.ts';
 import type { Staging } from './staging.ts';
 
 /** A local directory that gets results. */
@@ -70,7 +67,7 @@ export function listTarget(
     } catch (error) {
       readErrors.set(name, describeError(error));
       // An entry of this kind equals nothing, so the result conflicts.
-      entries.set(name, { name, kind: 'other', size: 0, version: '' });
+      entries.set(name, createUnreadableEntry(name));
     }
   }
 
@@ -131,9 +128,4 @@ export function settleDownloads(root: string, base: Base): Base {
 export function readLocalDigest(root: string, name: string): string | undefined {
   const entry = readLocalEntry(root, name);
   return entry && orUndefined(() => readDigest(root, entry), ignoreInaccessible);
-}
-
-/** Describes a local file, or returns undefined if it is missing or cannot be read. */
-export function readLocalEntry(root: string, name: string): Entry | undefined {
-  return orUndefined(() => readEntry(root, name));
 }

@@ -2,21 +2,20 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
+import type { Entry } from '../../project/files/entry.ts';
 import { listGit } from '../../project/files/git.ts';
 import { isForbiddenName } from '../../project/files/fetchable.ts';
+import { readEntry, readLocalEntry } from '../../project/files/listing.ts';
+import { isResultsDirectory } from '../../project/copy/results-directory.ts';
+import { findIgnored, type Selection, selectProject } from '../../project/copy/selection.ts';
+import { checkSizeLimit } from '../../project/copy/size-limit.ts';
 import {
-  type Entry,
   isAtOrBelow,
   isBytecode,
   joinName,
   listAllAncestors,
   listAncestors,
-  readEntry,
-} from '../../project/files/listing.ts';
-import { isResultsDirectory } from '../../project/copy/results-directory.ts';
-import { findIgnored, type Selection, selectProject } from '../../project/copy/selection.ts';
-import { checkSizeLimit } from '../../project/copy/size-limit.ts';
-import { readLocalEntry } from '../../project/receive/target.ts';
+} from '../../project/files/names.ts';
 import { isIncluded } from '../include-plan.ts';
 import { readPathStatus } from '../includes.ts';
 import { readProjectRecord } from '../state/project-record.ts';

@@ -6,8 +6,10 @@ import {
   forgetNames,
   parseBase,
 } from '../../project/files/base.ts';
-import { isAtOrBelow, readDigest } from '../../project/files/listing.ts';
-import { readLocalEntry, settleDownloads } from '../../project/receive/target.ts';
+import { readDigest } from '../../project/files/digest.ts';
+import { readLocalEntry } from '../../project/files/listing.ts';
+import { isAtOrBelow } from '../../project/files/names.ts';
+import { settleDownloads } from '../../project/receive/target.ts';
 import type { Comparison } from './comparison.ts';
 import { findExcluded } from './file-set.ts';
 import { isIncluded, selectRefetched } from '../include-plan.ts';

@@ -5,7 +5,8 @@
  */
 import { formatNames } from '../../core/text/name-list.ts';
 import type { Base } from '../../project/files/base.ts';
-import { type Entry, isFileDigest } from '../../project/files/listing.ts';
+import { isFileDigest } from '../../project/files/digest.ts';
+import { type Entry, parseFileVersion } from '../../project/files/entry.ts';
 
 /** A regular file that needs a time on the receiver. */
 export interface TimedCopy {
@@ -150,28 +151,18 @@ export function listAnchors(
   senderNowMs: number,
   findReceived: (name: string) => Entry | undefined,
 ): Anchor[] {
-  const receiver = sender === 'local' ? 'remote' : 'local';
   const anchors: Anchor[] = [];
   for (const [name, { digest, localVersion, remoteVersion }] of base.common) {
     if (localVersion === undefined || remoteVersion === undefined) continue;
-    const [sent, received] =
-      sender === 'local' ? [localVersion, remoteVersion] : [remoteVersion, localVersion];
     const entry = isFileDigest(digest) ? findReceived(name) : undefined;
     if (entry?.kind !== 'file') continue;
-    const [senderMs, receiverMs] = [parseMtimeMs(sender, sent), parseMtimeMs(receiver, received)];
-    const isIntact =
-      entry.version === received || parseMtimeMs(receiver, entry.version) === receiverMs;
+    const localMs = parseFileVersion('node', localVersion).mtimeMs;
+    const remoteMs = parseFileVersion('find', remoteVersion).mtimeMs;
+    const [senderMs, receiverMs] = sender === 'local' ? [localMs, remoteMs] : [remoteMs, localMs];
+    const isIntact = entry.mtimeMs === receiverMs;
     if (isIntact && senderMs <= senderNowMs) anchors.push({ name, senderMs, receiverMs });
   }
   return anchors;
-}
-
-/** Returns the modification time in the version of a regular file, or 0 if a node has sent no valid one. */
-export function parseMtimeMs(side: 'local' | 'remote', version: string): number {
-  const time = Number(version.split(' ', 2)[1]);
-  // find prints seconds.
-  const timeMs = side === 'local' ? time : time * 1000;
-  return Math.abs(timeMs) < Number.MAX_SAFE_INTEGER / 1000 ? timeMs : 0;
 }
 
 /** Returns the failure to report if a plan cannot keep the order of some files. */

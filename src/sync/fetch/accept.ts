@@ -10,16 +10,14 @@ import {
   type RemoteChanges,
   updateBase,
 } from '../../project/files/base.ts';
+import { readDigest, readDigests } from '../../project/files/digest.ts';
+import { createDirectoryEntry, type Entry, parseEntry } from '../../project/files/entry.ts';
 import { explainSkip, isForbiddenName } from '../../project/files/fetchable.ts';
+import { joinName, listAllAncestors } from '../../project/files/names.ts';
 import { groupByReason, type InstallStep } from '../../project/receive/install-plan.ts';
 import {
-  type Entry,
   findRealPath,
-  joinName,
-  listAllAncestors,
   listTree,
-  readDigest,
-  readDigests,
   readEntry,
   readReachableEntry,
 } from '../../project/files/listing.ts';
@@ -59,9 +57,10 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
   }
   const { root, repositories, remoteNowMs } = manifest;
   if (findRealPath(root) !== root) throw new Error(`the project ${root} is gone`);
-  checkComplete(directory, manifest);
+  const changes = manifest.changes.map((entry) => parseEntry('find', entry));
+  checkComplete(directory, manifest.remoteRoot, changes);
 
-  const results = addImpliedChanges(root, manifest);
+  const results = addImpliedChanges(root, manifest, changes);
   const base = adoptLocalFiles(root, parseBase({ ...manifest.base, rejected: [] }), results);
   const policy = await loadAccessCheck(root);
   const project = { root, repositories, policy, remoteNowMs, outputFiles: [], report };
@@ -87,7 +86,7 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
 }
 
 /** Throws if a file has been taken out of the directory, because the rest would mix two runs. */
-function checkComplete(directory: string, { remoteRoot, changes }: ConflictManifest): void {
+function checkComplete(directory: string, remoteRoot: string, changes: readonly Entry[]): void {
   const missing = changes
     .filter((entry) => entry.kind === 'file' && !explainSkip(remoteRoot, entry))
     .filter(({ name }) => readReachableEntry(directory, name)?.kind !== 'file');
@@ -102,13 +101,14 @@ function checkComplete(directory: string, { remoteRoot, changes }: ConflictManif
  */
 function addImpliedChanges(
   root: string,
-  { remoteRoot, changes, removals }: ConflictManifest,
+  { remoteRoot, removals }: ConflictManifest,
+  changes: readonly Entry[],
 ): RemoteChanges {
   const fetchable = changes.filter((entry) => !explainSkip(remoteRoot, entry));
   const names = new Set(changes.map(({ name }) => name));
   const directories = [...listAllAncestors(fetchable.map(({ name }) => name))]
     .filter((name) => !names.has(name))
-    .map((name): Entry => ({ name, kind: 'directory', size: 0, version: '' }));
+    .map((name) => createDirectoryEntry(name));
   const displaced = fetchable
     .filter(({ name, kind }) => kind !== 'directory' && readReachableEntry(root, name))
     .flatMap(({ name }) => listTree(root, name).slice(1))

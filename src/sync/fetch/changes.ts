@@ -5,12 +5,8 @@ import {
   getKind,
   type RemoteChanges,
 } from '../../project/files/base.ts';
-import {
-  type Entry,
-  groupByParent,
-  listAllAncestors,
-  listAncestors,
-} from '../../project/files/listing.ts';
+import type { Entry } from '../../project/files/entry.ts';
+import { groupByParent, listAllAncestors, listAncestors } from '../../project/files/names.ts';
 import type { Comparison } from '../compare/comparison.ts';
 import { findExcluded } from '../compare/file-set.ts';
 import type { RemoteListing } from '../node/remote-listing.ts';

@@ -1,8 +1,8 @@
 /** Brings a workspace's changes into the project, with the code that `dshctl fetch` uses too. */
 import { formatNames } from '../../core/text/name-list.ts';
 import { type Base, forgetNames, getKind, type RemoteChanges } from '../../project/files/base.ts';
+import { selectNeighbors } from '../../project/files/names.ts';
 import { type InstallStep, selectNames } from '../../project/receive/install-plan.ts';
-import { selectNeighbors } from '../../project/files/listing.ts';
 import { describeDeferred } from '../../project/receive/receive.ts';
 import { checkSizeLimit, SizeLimitError } from '../../project/copy/size-limit.ts';
 import { findChanges } from './changes.ts';

@@ -3,8 +3,8 @@ import { formatNames } from '../../core/text/name-list.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
 import { listNames } from '../../os/read-files.ts';
 import { isForbiddenName } from '../../project/files/fetchable.ts';
-import { isBytecode } from '../../project/files/listing.ts';
-import { readLocalEntry } from '../../project/receive/target.ts';
+import { readLocalEntry } from '../../project/files/listing.ts';
+import { isBytecode } from '../../project/files/names.ts';
 import type { Comparison } from '../compare/comparison.ts';
 import { formatBatches } from '../node/shell-session.ts';
 

@@ -3,6 +3,8 @@ import { mkdirSync } from 'node:fs';
 import { formatNames } from '../../core/text/name-list.ts';
 import { formatSize } from '../../core/text/quantity.ts';
 import type { AccessCheck } from '../../export-policy/path-access.ts';
+import { sumSizes } from '../../project/files/entry.ts';
+import { selectNeighbors } from '../../project/files/names.ts';
 import { InstallError } from '../../project/receive/install.ts';
 import {
   groupByReason,
@@ -10,7 +12,7 @@ import {
   keepLargerFiles,
   type Listings,
 } from '../../project/receive/install-plan.ts';
-import { listTree, selectNeighbors, sumSizes } from '../../project/files/listing.ts';
+import { listTree } from '../../project/files/listing.ts';
 import {
   describeShrunk,
   type ReceiverState,

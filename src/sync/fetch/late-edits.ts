@@ -2,11 +2,11 @@
 import { lstatSync } from 'node:fs';
 import { formatNames } from '../../core/text/name-list.ts';
 import type { Base } from '../../project/files/base.ts';
-import { isFileDigest } from '../../project/files/listing.ts';
-import { readLocalEntry } from '../../project/receive/target.ts';
+import { isFileDigest } from '../../project/files/digest.ts';
+import { parseFileVersion } from '../../project/files/entry.ts';
+import { readLocalEntry } from '../../project/files/listing.ts';
 import { updateProjectRecord } from '../state/project-record.ts';
 import type { Reporter } from '../protocol.ts';
-import { parseMtimeMs } from '../compare/timestamps.ts';
 
 /**
  * Returns those of `names` that the user has written or touched since the last upload.
@@ -23,7 +23,8 @@ export function findLateEdits(
     const { digest, localVersion } = base.common.get(name)!;
     if (!isFileDigest(digest) || localVersion === undefined) return false;
     const mtimeMs = readMtimeMs(root, name);
-    if (mtimeMs === undefined || mtimeMs === parseMtimeMs('local', localVersion)) return false;
+    if (mtimeMs === undefined || mtimeMs === parseFileVersion('node', localVersion).mtimeMs)
+      return false;
     const stats = lstatSync(`${root}/${name}`, { bigint: true, throwIfNoEntry: false });
     return !outputFiles.includes(`${stats?.dev} ${stats?.ino}`);
   });
@@ -57,5 +58,5 @@ export function recordLateEdits(
 
 function readMtimeMs(root: string, name: string): number | undefined {
   const entry = readLocalEntry(root, name);
-  return entry?.kind === 'file' ? parseMtimeMs('local', entry.version) : undefined;
+  return entry?.kind === 'file' ? entry.mtimeMs : undefined;
 }

@@ -1,10 +1,11 @@
 /** Applies `timestamps.ts` to downloads, and reports the cases in which a local build may be misled. */
 import { lstatSync, writeFileSync } from 'node:fs';
 import { formatNames } from '../../core/text/name-list.ts';
+import { hasSameContents } from '../../project/files/digest.ts';
+import type { FileEntry } from '../../project/files/entry.ts';
 import type { InstallStep, Listings } from '../../project/receive/install-plan.ts';
-import { hasSameContents } from '../../project/files/listing.ts';
+import { readLocalEntry } from '../../project/files/listing.ts';
 import type { Staging } from '../../project/receive/staging.ts';
-import { readLocalEntry } from '../../project/receive/target.ts';
 import { selectCopied } from '../compare/file-set.ts';
 import { findLateEdits, recordLateEdits } from './late-edits.ts';
 import type { Reporter } from '../protocol.ts';
@@ -13,7 +14,6 @@ import {
   describeUnordered,
   listAnchors,
   type NewTime,
-  parseMtimeMs,
   planTimes,
   type TimedCopy,
 } from '../compare/timestamps.ts';
@@ -29,7 +29,7 @@ export interface DownloadContext {
   readonly report: Reporter;
 }
 
-type FileStep = Extract<InstallStep, { action: 'install' | 'touch' }>;
+type FileStep = Extract<InstallStep, { action: 'install' | 'touch' }> & { entry: FileEntry };
 
 const SECOND_NS = 1_000_000_000n;
 
@@ -76,10 +76,10 @@ function isFileStep(step: InstallStep): step is FileStep {
   return (step.action === 'install' || step.action === 'touch') && step.entry.kind === 'file';
 }
 
-function toCopy({ entry: { name, version }, digest }: FileStep, { local }: Listings): TimedCopy {
+function toCopy({ entry: { name, mtimeMs }, digest }: FileStep, { local }: Listings): TimedCopy {
   const previous = local.digests.get(name);
   const hasNewContents = previous !== undefined && !hasSameContents(previous, digest);
-  return { name, senderMs: parseMtimeMs('remote', version), hasNewContents };
+  return { name, senderMs: mtimeMs, hasNewContents };
 }
 
 /**

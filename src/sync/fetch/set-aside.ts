@@ -12,6 +12,7 @@ import {
   type RemoteChanges,
   serializeBase,
 } from '../../project/files/base.ts';
+import { type Entry, toStoredEntry } from '../../project/files/entry.ts';
 import { isTooLong } from '../../project/files/fetchable.ts';
 import {
   groupByReason,
@@ -19,7 +20,6 @@ import {
   selectEntries,
   selectNames,
 } from '../../project/receive/install-plan.ts';
-import type { Entry } from '../../project/files/listing.ts';
 import { receiveResults, type Source } from '../../project/receive/receive.ts';
 import { PROTECTED_REASON } from '../../project/receive/target.ts';
 import type { Comparison } from '../compare/comparison.ts';
@@ -54,7 +54,7 @@ export async function setAsideConflict(
   const remote = { remoteRoot: workspace.root, remoteNowMs: workspace.openedSeconds * 1000 };
   recordConflict(
     directory,
-    { ...results, changes, root, repositories, ...remote, base },
+    { ...results, changes: changes.map(toStoredEntry), root, repositories, ...remote, base },
     conflicts,
   );
 
@@ -134,10 +134,11 @@ async function receiveInto(path: string, source: Source): Promise<readonly Insta
 export function recordSkips({ record, report }: Comparison, steps: readonly InstallStep[]): void {
   for (const step of steps) {
     if (step.action !== 'skip') continue;
-    const { name, kind, version } = step.entry;
+    const { entry } = step;
+    const { name, kind } = entry;
     // The contents of a directory with such a name are not listed.
     const holdsData =
-      isTooLong(name) || kind === 'file' || (kind === 'other' && !/^[bcps] /.test(version));
+      isTooLong(name) || kind === 'file' || (entry.kind === 'other' && !entry.isSpecial);
     const label =
       name.length > NAME_CHARACTERS_MAX ? `${name.slice(0, NAME_CHARACTERS_MAX)}...` : name;
     report(holdsData ? 'failure' : 'notice', `skipped ${label}: ${step.reason}`);

@@ -2,7 +2,8 @@
 import { formatSize } from '../../core/text/quantity.ts';
 import { removeTree } from '../../os/write-files.ts';
 import type { RemoteChanges } from '../../project/files/base.ts';
-import { listTree, sumSizes } from '../../project/files/listing.ts';
+import { sumSizes } from '../../project/files/entry.ts';
+import { listTree } from '../../project/files/listing.ts';
 import type { Source } from '../../project/receive/receive.ts';
 import { receiveFiles } from '../../project/files/rsync.ts';
 import { readSizeLimitBytes, SizeLimitError } from '../../project/copy/size-limit.ts';

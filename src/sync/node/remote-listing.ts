@@ -1,13 +1,9 @@
 /** Lists and hashes the files in a workspace. Nothing that the node reports is trusted. */
 import { dirname } from 'node:path';
+import { formatFileDigest } from '../../project/files/digest.ts';
+import { type Entry, parseEntry } from '../../project/files/entry.ts';
 import { isForbiddenName, isTooLong } from '../../project/files/fetchable.ts';
-import {
-  type Entry,
-  formatFileDigest,
-  isAtOrBelow,
-  isBytecode,
-  listAncestors,
-} from '../../project/files/listing.ts';
+import { isAtOrBelow, isBytecode, listAncestors } from '../../project/files/names.ts';
 import type { Writer } from '../../project/files/writers.ts';
 import { isIncluded } from '../include-plan.ts';
 import type { ListingCache } from './listing-cache.ts';
@@ -146,7 +142,7 @@ async function correctChildren(
   const [guessed, needed] = [new Set(guessedParents), new Set(parents)];
   const excess = new Set(guessedParents.filter((name) => !needed.has(name)));
   const isInExcess = (field: string): boolean =>
-    excess.size > 0 && excess.has(dirname(parseEntry(field).name));
+    excess.size > 0 && excess.has(dirname(parseField(field).name));
   const children = parseDescription(guessedFields.filter((field) => !isInExcess(field)));
   const isMissed = (name: string): boolean => !guessed.has(name) && children.prunedNames.has(name);
   if (!parents.some(isMissed)) return children;
@@ -207,31 +203,25 @@ export function parseListing(fields: readonly string[]): Omit<Description, 'writ
   const entries = new Map<string, Entry>();
   const prunedNames = new Set<string>();
   for (const field of fields) {
-    const entry = parseEntry(field);
+    const entry = parseField(field);
     entries.set(entry.name, entry);
     if (entry.version === '' && field.endsWith('//i')) prunedNames.add(entry.name);
   }
   return { entries, prunedNames };
 }
 
-function parseEntry(field: string): Entry {
+function parseField(field: string): Entry {
   const end = field.indexOf('//');
   const [name, type, version] = [field.slice(2, end), field.charAt(end + 2), field.slice(end + 3)];
   // A name that is not UTF-8 has been decoded lossily, so no command could refer to it.
   const kind = name.includes('\ufffd') ? 'other' : (kindsByType.get(type) ?? 'other');
   const size = kind === 'file' ? Number.parseInt(version, 10) || 0 : 0;
-  return { name, kind, size, version };
+  return parseEntry('find', { name, kind, size, version });
 }
 
 /** Returns what `describe` prints for an entry that is readable. */
 export function formatEntry({ kind, version, name }: Entry): string {
   return `./${name}//${kind[0]}${version}\0`;
-}
-
-/** Returns the parts of a regular file's version. */
-export function parseFileVersion({ version }: Entry): { mtime: string; mode: number } {
-  const [, mtime = '', , mode = ''] = version.split(' ');
-  return { mtime, mode: Number.parseInt(mode, 8) };
 }
 
 /** Returns the names of those files that have changed since they were listed, or are open for writing. */
@@ -264,8 +254,8 @@ export async function readRemoteDigests(
   return new Map(
     files.flatMap((file) => {
       const hash = hashes.get(file.name);
-      if (hash === undefined) return [];
-      return [[file.name, formatFileDigest(Buffer.from(hash, 'hex'), parseFileVersion(file).mode)]];
+      if (hash === undefined || file.kind !== 'file') return [];
+      return [[file.name, formatFileDigest(Buffer.from(hash, 'hex'), file.mode!)]];
     }),
   );
 }

@@ -1,11 +1,6 @@
 /** Asks git on a node which files of a workspace its .gitignore files match. */
-import {
-  hashValue,
-  joinName,
-  listAllAncestors,
-  listAncestors,
-  trimSlash,
-} from '../../project/files/listing.ts';
+import { hashValue } from '../../project/files/digest.ts';
+import { joinName, listAllAncestors, listAncestors, trimSlash } from '../../project/files/names.ts';
 import type { ListingCache } from './listing-cache.ts';
 import { formatCommand } from './shell-session.ts';
 

@@ -5,7 +5,7 @@ import { formatNames } from '../../core/text/name-list.ts';
 import { quoteIfNeeded } from '../../core/text/shell-command.ts';
 import { defineRecordFormat } from '../../installation/record-format.ts';
 import { storedBaseSchema } from '../../project/files/base.ts';
-import { entrySchema } from '../../project/files/listing.ts';
+import { storedEntrySchema } from '../../project/files/entry.ts';
 import { readProjectRecord, updateProjectRecord } from './project-record.ts';
 import type { Reporter } from '../protocol.ts';
 import { locateManifest } from './state-paths.ts';
@@ -19,7 +19,7 @@ const manifestSchema = v.object({
   remoteRoot: v.string(),
   remoteNowMs: v.number(),
   base: storedBaseSchema,
-  changes: v.array(entrySchema),
+  changes: v.array(storedEntrySchema),
   removals: v.array(v.string()),
 });
 

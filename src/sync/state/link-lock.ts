@@ -4,7 +4,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { acquireLock } from '../../os/blocking-calls.ts';
-import { hashValue } from '../../project/files/listing.ts';
+import { hashValue } from '../../project/files/digest.ts';
 import { locateProjectRecords } from './state-paths.ts';
 
 /** Takes a project's lock. Uploads share it, and a fetch needs it only if it has links. */

@@ -9,7 +9,7 @@ import { isWithin } from '../../core/text/path.ts';
 import { defineRecordFormat } from '../../installation/record-format.ts';
 import { acquireLock } from '../../os/blocking-calls.ts';
 import { listIfExists } from '../../os/read-files.ts';
-import { hashValue } from '../../project/files/listing.ts';
+import { hashValue } from '../../project/files/digest.ts';
 import { locateProjectRecords } from './state-paths.ts';
 
 /** The record of one project. */

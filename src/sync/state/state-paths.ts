@@ -15,7 +15,7 @@
 import { homedir } from 'node:os';
 import { basename } from 'node:path';
 import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
-import { hashValue } from '../../project/files/listing.ts';
+import { hashValue } from '../../project/files/digest.ts';
 
 /** Returns the directory of all workspace records. */
 export function locateWorkspaceRecords(): string {

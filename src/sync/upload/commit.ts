@@ -2,9 +2,10 @@
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { quoteForShell } from '../../core/text/shell-command.ts';
-import { type Entry, groupByParent, isBytecode } from '../../project/files/listing.ts';
+import type { Entry, FileEntry } from '../../project/files/entry.ts';
+import { groupByParent, isBytecode } from '../../project/files/names.ts';
 import type { Comparison } from '../compare/comparison.ts';
-import { formatEntry, parseFileVersion, parseListing } from '../node/remote-listing.ts';
+import { formatEntry, parseListing } from '../node/remote-listing.ts';
 import { formatBatches, formatCommand } from '../node/shell-session.ts';
 import type { NewTime } from '../compare/timestamps.ts';
 import type { UploadPlan } from './upload-plan.ts';
@@ -113,7 +114,7 @@ function formatTouches(
 function formatTimeOptions({ workspace, remote }: Comparison, time: NewTime): string {
   if (time.type === 'absolute') return `-d @${(time.timeUs / 1e6).toFixed(6)}`;
   if (time.type === 'anchor') {
-    return formatCommand('-d', `@${parseFileVersion(remote.entries.get(time.name)!).mtime}`);
+    return formatCommand('-d', `@${(remote.entries.get(time.name) as FileEntry).exactMtime}`);
   }
   // With whole seconds, any age would be rounded to a second.
   const ageUs = Number.isInteger(workspace.openedSeconds) ? 0 : time.ageUs;
@@ -163,6 +164,6 @@ function formatMoves(root: string, names: readonly string[], command: string): s
 function findVersion(staged: Entry, installed: Entry | undefined): string | undefined {
   if (installed?.kind !== staged.kind) return undefined;
   const identify = (entry: Entry): string =>
-    entry.kind === 'file' ? JSON.stringify([entry.size, parseFileVersion(entry)]) : entry.version;
+    entry.kind === 'file' ? [entry.size, entry.exactMtime, entry.mode].join() : entry.version;
   return identify(installed) === identify(staged) ? installed.version : undefined;
 }

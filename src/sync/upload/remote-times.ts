@@ -1,12 +1,12 @@
 /** Applies `timestamps.ts` to an upload. This file touches no filesystem. */
 import { findRejection } from '../../project/files/base.ts';
-import { type Entry, hasSameContents } from '../../project/files/listing.ts';
+import { hasSameContents } from '../../project/files/digest.ts';
+import type { Entry, FileEntry } from '../../project/files/entry.ts';
 import type { UploadSides } from '../compare/comparison.ts';
 import type { LateEdit } from '../state/project-record.ts';
 import {
   type Anchor,
   listAnchors,
-  parseMtimeMs,
   planTimes,
   type TimedCopy,
   type TimePlan,
@@ -37,7 +37,7 @@ export function planUploadTimes(
   clocks: Clocks,
 ): UploadTimes {
   const { base, remote } = sides;
-  const files = uploads.filter(({ kind }) => kind === 'file');
+  const files = uploads.filter((entry) => entry.kind === 'file');
   const lateEdits = new Map(sides.lateEdits.map((edit) => [edit.name, edit]));
   const copies = files.map((file) => toCopy(sides, file, lateEdits.get(file.name)));
   // Each distinct time takes a process, and nothing has been built in an empty workspace.
@@ -64,12 +64,11 @@ export function planUploadTimes(
 
 function toCopy(
   sides: UploadSides,
-  { name, version }: Entry,
+  { name, mtimeMs }: FileEntry,
   lateEdit: LateEdit | undefined,
 ): TimedCopy {
   const hasNewContents =
     sides.remote.entries.has(name) && (isEdited(sides, name) || isReverted(sides, name));
-  const mtimeMs = parseMtimeMs('local', version);
   const senderMs = mtimeMs === lateEdit?.mtimeMs ? lateEdit.resultsMs : mtimeMs;
   return { name, senderMs, hasNewContents };
 }

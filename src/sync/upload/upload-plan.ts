@@ -1,6 +1,7 @@
 /** Turns the uploads of `reconcile.ts` into a plan for `commit.ts`. This file touches no filesystem. */
 import { type BaseUpdate, findRejection } from '../../project/files/base.ts';
-import { type Entry, listAncestors } from '../../project/files/listing.ts';
+import type { Entry } from '../../project/files/entry.ts';
+import { listAncestors } from '../../project/files/names.ts';
 import { type Conflict, reconcile } from '../../project/files/reconcile.ts';
 import type { UploadSides } from '../compare/comparison.ts';
 import { isIncluded } from '../include-plan.ts';

@@ -7,16 +7,16 @@ import { formatSize } from '../../core/text/quantity.ts';
 import { randomName } from '../../os/random-name.ts';
 import { ignoreMissing } from '../../os/system-error.ts';
 import { type Base, type BaseUpdate, forgetNames, getKind } from '../../project/files/base.ts';
-import { dependsOnLocation, isForbiddenName } from '../../project/files/fetchable.ts';
+import { DIRECTORY_DIGEST, readDigest } from '../../project/files/digest.ts';
 import {
-  DIRECTORY_DIGEST,
+  createDirectoryEntry,
   type Entry,
   getStableVersion,
-  readDigest,
   sumSizes,
-} from '../../project/files/listing.ts';
+} from '../../project/files/entry.ts';
+import { dependsOnLocation, isForbiddenName } from '../../project/files/fetchable.ts';
+import { readLocalEntry } from '../../project/files/listing.ts';
 import { InterruptedError, sendFiles } from '../../project/files/rsync.ts';
-import { readLocalEntry } from '../../project/receive/target.ts';
 import { selectSendable } from '../../project/copy/tree.ts';
 import { commitUpload } from './commit.ts';
 import type { Comparison, UploadSides } from '../compare/comparison.ts';
@@ -78,12 +78,7 @@ function listLocal({ record, local, policy, report }: Upload): UploadSides['loca
     if (digest !== undefined) digests.set(entry.name, digest);
   }
   const entries: Entry[] = [
-    ...local.directories.map((name) => ({
-      name,
-      kind: 'directory' as const,
-      size: 0,
-      version: '',
-    })),
+    ...local.directories.map((name) => createDirectoryEntry(name)),
     ...local.entries.filter((entry) => !outdated.has(entry) || digests.has(entry.name)),
   ];
   return { entries: new Map(entries.map((entry) => [entry.name, entry])), digests };

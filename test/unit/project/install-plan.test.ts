@@ -1,16 +1,16 @@
 /** Tests which of a node's results are installed, removed, skipped or in conflict. */
 import { expect, test } from 'vitest';
+import { type Entry, parseEntry } from '../../../src/project/files/entry.ts';
 import {
   type InstallStep,
   keepLargerFiles,
   type Listings,
   planInstallation,
 } from '../../../src/project/receive/install-plan.ts';
-import type { Entry } from '../../../src/project/files/listing.ts';
 import { parseTree, toBase } from '../../fixtures/tree-notation.ts';
 
 function createEntry(name: string, kind: Entry['kind'] = 'file', version = ''): Entry {
-  return { name, kind, size: 0, version };
+  return parseEntry('node', { name, kind, size: 0, version });
 }
 
 function toLocal(tree: string): Listings['local'] {

@@ -2,19 +2,18 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { parseBase } from '../../../src/project/files/base.ts';
+import { readDigest, readDigests } from '../../../src/project/files/digest.ts';
+import { createLinkEntry, type Entry, parseEntry } from '../../../src/project/files/entry.ts';
 import { performSteps } from '../../../src/project/receive/install.ts';
 import { planInstallation } from '../../../src/project/receive/install-plan.ts';
-import {
-  type Entry,
-  listTree,
-  readDigest,
-  readDigests,
-} from '../../../src/project/files/listing.ts';
+import { listTree } from '../../../src/project/files/listing.ts';
 import { locateStaging } from '../../../src/project/receive/staging.ts';
 import { listTarget } from '../../../src/project/receive/target.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
-const files: Entry[] = ['d/a', 'd/b'].map((name) => ({ name, kind: 'file', size: 4, version: '' }));
+const files: Entry[] = ['d/a', 'd/b'].map((name) =>
+  parseEntry('node', { name, kind: 'file', size: 4, version: '' }),
+);
 
 /** Installs `new` as d/a and d/b, and returns the names of the performed steps and the target's files. */
 function install(setup: string, afterListing: string, changes = files): string[] {
@@ -53,6 +52,6 @@ test.each([
 });
 
 test('a node cannot write through a link that it has sent', () => {
-  const link: Entry = { name: 'd', kind: 'link', size: 0, version: 'other' };
+  const link: Entry = createLinkEntry('d', 'other');
   expect(install('mkdir other', ':', [link, ...files])).toEqual(['d', '']);
 });

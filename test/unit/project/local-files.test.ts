@@ -3,7 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { setModificationTime } from '../../../src/os/blocking-calls.ts';
-import { type Entry, listTree } from '../../../src/project/files/listing.ts';
+import { type Entry, parseEntry } from '../../../src/project/files/entry.ts';
+import { listTree } from '../../../src/project/files/listing.ts';
 import { checkSizeLimit } from '../../../src/project/copy/size-limit.ts';
 import { moveToTrash } from '../../../src/project/files/trash.ts';
 import { selectSendable } from '../../../src/project/copy/tree.ts';
@@ -80,7 +81,8 @@ test('a time is not set through a link, and a failure names the file', () => {
 test('the size limit is inclusive, and names the largest parts', ({ onTestFinished }) => {
   vi.stubEnv('DSH_SNAPSHOT_LIMIT', '2M');
   onTestFinished(() => void vi.unstubAllEnvs());
-  const file = (name: string, size: number): Entry => ({ name, kind: 'file', size, version: '' });
+  const file = (name: string, size: number): Entry =>
+    parseEntry('node', { name, kind: 'file', size, version: '' });
   const entries = [file('d/a', 1 << 20), file('d/b', 1 << 20)];
   expect(() => checkSizeLimit('it', { root: '/app', entries })).not.toThrow();
   expect(() => checkSizeLimit('it', { root: '/app', entries: [file('c', 1), ...entries] })).toThrow(

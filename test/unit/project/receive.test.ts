@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import * as fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
-import { readDigests } from '../../../src/project/files/listing.ts';
+import { readDigests } from '../../../src/project/files/digest.ts';
 import { preloadAddon } from '../../fixtures/addon.ts';
 import { type Fetch, hideOtherProcesses, World } from '../../fixtures/fetch-world.ts';
 import {

@@ -2,11 +2,11 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseBase } from '../../../src/project/files/base.ts';
+import { parseEntry, parseFileVersion } from '../../../src/project/files/entry.ts';
 import {
   type Anchor,
   listAnchors,
   type NewTime,
-  parseMtimeMs,
   planTimes,
 } from '../../../src/sync/compare/timestamps.ts';
 
@@ -97,13 +97,13 @@ test.each([
 ])('the anchors if a file %s', (_, version, nowMs, expected) => {
   const state = { digest: 'x', localVersion: '1 100 100', remoteVersion: '1 0.2 0.2 644' };
   const base = parseBase({ common: [['a', state]], rejected: [], pending: [] });
-  const entry = { name: 'a', kind: 'file', size: 1, version } as const;
+  const entry = parseEntry('find', { name: 'a', kind: 'file', size: 1, version });
   expect(listAnchors(base, 'local', nowMs, () => entry)).toEqual(expected);
 });
 
 test.each(['', '1 soon', '1 1e300', '1 Infinity'])(
   'the forged version %j has the time 0',
   (text) => {
-    expect(parseMtimeMs('remote', text)).toBe(0);
+    expect(parseFileVersion('find', text).mtimeMs).toBe(0);
   },
 );

@@ -1,7 +1,7 @@
 /** Tests how an upload is planned, beyond what `reconcile` decides. */
 import { expect, test } from 'vitest';
 import { type BaseUpdate, parseBase, updateBase } from '../../../src/project/files/base.ts';
-import type { Entry } from '../../../src/project/files/listing.ts';
+import { type Entry, parseEntry } from '../../../src/project/files/entry.ts';
 import { planUpload } from '../../../src/sync/upload/upload-plan.ts';
 import { parseTree, toBase } from '../../fixtures/tree-notation.ts';
 
@@ -110,7 +110,13 @@ function planTimes(changes: { local?: Entry; remote?: Entry; remoteSeconds?: num
 }
 
 function file(name: string, version: string, size = 0): Entry {
-  return { name, kind: 'file', size, version };
+  // Only a node's version has a mode.
+  return parseEntry(version.endsWith(' 644') ? 'find' : 'node', {
+    name,
+    kind: 'file',
+    size,
+    version,
+  });
 }
 
 test.each([

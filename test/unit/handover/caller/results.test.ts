@@ -7,10 +7,14 @@ import {
   listTouched,
   selectResults,
 } from '../../../../src/handover/caller/results.ts';
-import type { Entry } from '../../../../src/project/files/listing.ts';
+import {
+  createUnreadableEntry,
+  type Entry,
+  parseEntry,
+} from '../../../../src/project/files/entry.ts';
 
 const directory: Entry = { name: 'd', kind: 'directory', size: 0, version: '' };
-const file: Entry = { name: 'd/a', kind: 'file', size: 3, version: '3 1 1' };
+const file: Entry = parseEntry('node', { name: 'd/a', kind: 'file', size: 3, version: '3 1 1' });
 const submitted = [
   { ...directory, digest: 'directory ' },
   { ...file, digest: 'old' },
@@ -22,7 +26,7 @@ test.each([
   ['touched', { ...file, version: '3 2 2' }, 'old', []],
   ['edited', { ...file, version: '3 2 2' }, 'new', ['d', 'd/a']],
   ['longer', { ...file, size: 30, version: '30 2 2' }, undefined, ['d', 'd/a']],
-  ['unreadable', { ...file, kind: 'other' }, undefined, ['d', 'd/a']],
+  ['unreadable', createUnreadableEntry('d/a'), undefined, ['d', 'd/a']],
   ['new', { ...file, name: 'd/b' }, undefined, ['d', 'd/b']],
 ] as const)('the results if a file is %s', (_, entry, digest, expected) => {
   const entries = [directory, entry];
@@ -34,7 +38,7 @@ test.each([
 test.each([
   ['exists', [directory, file], []],
   ['is missing', [directory], ['d/a']],
-  ['is in an unreadable directory', [{ ...directory, kind: 'other' }], []],
+  ['is in an unreadable directory', [createUnreadableEntry('d')], []],
 ] as const)('the removals if a submitted file %s', (_, entries, expected) => {
   expect(listRemoved(entries, submitted)).toEqual(expected);
 });
