@@ -10,7 +10,7 @@
 #   incoming.RANDOM  an upload that is not installed yet
 #   listing.*        the last scripts of print_changes, and their output
 #   sortRANDOM       a temporary file of that function, like incoming.listing
-#   trash/TIME       the included files that the user has deleted
+#   trash/TIME       the included or ignored files that the user has deleted
 #   git              an empty repository, with which git evaluates the project's .gitignore files
 #   .git             hides a repository above the workspace, if there is one
 
@@ -70,7 +70,8 @@ create_workspace() {
   lock_workspace "$storage"
   [ -L "$storage/origin" ] || ln -s "$origin" "$storage/origin"
   [ -e "$lock" ] || lock=$(mktemp "$storage/lock.XXXXXXXXXX")
-  [ -e "$storage/git/HEAD" ] || create_repository
+  [ -e "$storage/git/HEAD" ] || git -c init.defaultBranch=main init -q --bare --template= "$storage/git"
+  [ -e "$storage/.git" ] || hide_enclosing_repository
 }
 
 # Takes the preferred store and the known directories. Sets $storage to the workspace, or to the path for a new one.
@@ -95,16 +96,23 @@ lock_workspace() {
   for lock in "$storage"/lock.*; do break; done
 }
 
-create_repository() {
-  if git -C "$storage" rev-parse 2>/dev/null; then echo 'gitdir: /the-workspace-has-no-repository' >"$storage/.git"; fi
-  git -c init.defaultBranch=main init -q --bare --template= "$storage/git"
-}
+# Makes git's search for a repository fail at the workspace. Every command checks, because the home directory may become
+# a repository later.
+hide_enclosing_repository() (
+  cd -P "$storage"
+  above=$PWD
+  while [ -n "$above" ]; do
+    above=${above%/*}
+    [ ! -e "$above/.git" ] || echo 'gitdir: /the-workspace-has-no-repository' >.git
+  done
+)
 
-# Takes the project's name. Prints its path, the lock file, that file's time before and after this call, the marker, and
-# whether a command is running.
+# Takes the project's name, and one that it keeps if it already has it. Prints its path, the lock file, that file's time
+# before and after this call, the marker, and whether a command is running.
 enter_workspace() {
   [ -e "$lock" ] || fail 'the workspace has been deleted'
   remove_uploads
+  [ ! -d "$storage/files/$2" ] || shift
   [ -d "$storage/files/$1" ] || rm -f "$storage/marker"
   mkdir -p "$storage/files/$1"
   [ -L "$storage/marker" ] || ln -s "$(mktemp -u XXXXXXXXXX)" "$storage/marker"
@@ -161,12 +169,13 @@ print_status() (
 )
 
 # Prints "PATH//TYPEVERSION" for each file that the arguments of find select. TYPE is a letter, and the version of a link
-# is its text.
+# is its text. That of a directory is its time, in the format $directory_time.
+directory_time=%T@
 describe() {
   ignore_missing find "$@" \
     -type f -readable -printf '%p//f%s %T@ %C@ %m\0' -o \
     -type l -printf '%p//l%l\0' -o \
-    -type d -readable -executable -printf '%p//d\0' -o \
+    -type d -readable -executable -printf "%p//d$directory_time\\0" -o \
     -printf '%p//o%y %C@\0' -prune
 }
 
@@ -178,21 +187,30 @@ describe_children() {
     [ ! -r "$each/." ] || set -- "$@" "$each"
   done
   [ $# -gt 0 ] || return 0
-  describe "$@" -mindepth 1 -maxdepth 1 -type d -readable -executable ! -empty -printf '%p//i\0' -o
+  describe "$@" -mindepth 1 -maxdepth 1 -type d -readable -executable ! -empty -printf '%p//i%T@\0' -o
 }
 
 describe_descendants() {
-  describe "$@" -mindepth 1 -type d \( -name .git -o -name __pycache__ \) -prune -printf '%p//i\0' -o
+  describe "$@" -mindepth 1 -type d \( -name .git -o -name __pycache__ \) -prune -printf '%p//i%T@\0' -o
 }
 
-# Takes a time in seconds and some paths. Prints those that have changed since then, or have anything in them that has. For
-# a link, the first search looks at the link, and the second at its target.
+# Takes the names of markers as one word, and some directories. Prints those that have a marker.
+print_marked() {
+  markers=$1
+  shift
+  for each; do
+    for marker in $markers; do
+      [ ! -e "$each/$marker" ] || printf 'marked %s\0' "$each"
+    done
+  done
+}
+
+# Takes a time in seconds and some directories. Prints those with a file that has changed since then, other than bytecode.
 print_changed() {
   since=$1
   shift
   for each; do
-    find "$each" -maxdepth 0 -type l -newerct "@$since" -printf '%H\0' || :
-    find -H "$each" -newerct "@$since" -printf '%H\0' -quit || :
+    find "$each" -name __pycache__ -prune -o ! -type d -newerct "@$since" -printf '%H\0' -quit || :
   done 2>/dev/null
 }
 

@@ -10,6 +10,7 @@ import { splitArguments } from '../core/text/shell-command.ts';
 import {
   appendLaunchParameters,
   decodeCommandFields,
+  parseEnvironment,
   peekArguments,
   readCommandText,
 } from '../core/wire/command.ts';
@@ -109,16 +110,6 @@ function parseRemoteShell(remoteShell: string): Result<readonly string[]> {
     return { ok: false, reason: '-e rsh: dsh needs ssh; dsh-classic runs a command over rsh' };
   }
   return argv;
-}
-
-/** Converts `NAME=value` entries. */
-export function parseEnvironment(entries: readonly string[]): NodeJS.ProcessEnv {
-  const environment: NodeJS.ProcessEnv = {};
-  for (const entry of entries) {
-    const separator = entry.indexOf('=');
-    environment[entry.slice(0, separator)] = entry.slice(separator + 1);
-  }
-  return environment;
 }
 
 /** Hides make's jobserver from a remote command. Most commands have none, and stay undecoded. */

@@ -11,7 +11,7 @@ export const exitStatuses = {
   /**
    * The status if the nodes see different file versions. Either an input file did not match on the
    * remote node and the command did not start, or the command exited with 0 but its output did not
-   * become visible on the local node.
+   * become visible on the local node. With `--sync`, some of its results are not in the project.
    */
   incoherent: 122,
   /** The status if the connection was lost after the command started, so its outcome is unknown. */

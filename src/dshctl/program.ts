@@ -45,7 +45,7 @@ const commandGroups = {
   'Cluster:': [defineUp, defineDown, defineTrust, defineDoctor, defineUninstall, defineRepair],
   'Nodes:': [defineStatus, defineTop, defineDrain, defineResume],
   'Jobs:': [defineJobs, defineLogs, defineWait, defineKill, defineRerun, defineHandover],
-  'Copied projects (dsh --sync):': [defineAccept, defineUninclude],
+  'Copied projects (dsh --sync, --detach=NODE):': [defineAccept, defineUninclude],
   'Shell integration:': [defineCompletion],
 };
 

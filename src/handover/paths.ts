@@ -1,13 +1,13 @@
 /** Tells which paths a job can use without a copy. */
-import { readSync, statSync } from 'node:fs';
+import { constants, readSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
-import { openFile } from '../os/streams/descriptor.ts';
+import { openFile } from '../os/open-file.ts';
 import { systemDirectories } from '../core/system-directories.ts';
 import { readBootId } from '../os/boot-id.ts';
 import { isOnContainerDisk } from '../os/mounts/container-disk.ts';
 import { getLocalMounts } from '../os/mounts/local-mounts.ts';
 import { findMount, findServerPath } from '../os/mounts/mount-table.ts';
-import { isWritable } from '../os/read-files.ts';
+import { hasAccess, isWritable } from '../os/read-files.ts';
 import { findRealPath } from '../project/files/listing.ts';
 import { findProgram } from '../os/processes/program-search.ts';
 
@@ -39,6 +39,8 @@ const KERNEL_PATH = /^\/(?:dev|proc|sys)(?:\/|$)/;
 export function listExecutables(name: string): string[] {
   const path = findProgram(name);
   if (!path) return [];
+  // A script must be readable, so this is a binary.
+  if (!hasAccess(path, constants.R_OK)) return [path];
 
   const head = Buffer.alloc(SHEBANG_BYTES_MAX);
   using file = openFile(path);

@@ -1,16 +1,18 @@
 /**
  * Builds a shallow repository for a snapshot, from which git reports the submitted commit and the
- * uncommitted changes. It has HEAD and the index, but no history, hooks or configuration of the user's.
+ * uncommitted changes. It has HEAD, the index and the commits that `git describe` needs, but no
+ * earlier files, hooks or configuration of the user's.
  */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { openFile } from '../os/streams/descriptor.ts';
+import { openFile } from '../os/open-file.ts';
 import type { AccessCheck } from '../export-policy/path-access.ts';
 import { joinRecords, listGit, runGit } from '../project/files/git.ts';
 import { readEntry } from '../project/files/listing.ts';
-import { listOmitted } from '../project/copy/selection.ts';
+import { listMissing } from '../project/copy/selection.ts';
 import type { Tree } from '../project/copy/tree.ts';
 import { listAncestors } from '../project/files/names.ts';
+import { type History, readHistory } from './history.ts';
 
 /** An entry of the index, or of HEAD's tree. */
 interface GitEntry {
@@ -30,6 +32,7 @@ interface Repository {
   readonly commit: string;
   /** The full name of the branch. Empty if HEAD is detached. */
   readonly branch: string;
+  readonly history: History;
   readonly committed: readonly GitEntry[];
   readonly index: readonly IndexEntry[];
 }
@@ -43,6 +46,8 @@ const SKIP_WORKTREE_TAG = 'S';
 const CONFIG = '[core]\n\tcheckStat = minimal\n\ttrustctime = false\n';
 /** The setting that lets the user fetch a commit that the job has made on no branch. */
 const UPLOAD_CONFIG = '[uploadpack]\n\tallowAnySHA1InWant = true\n';
+/** The setting that keeps git from repacking, which would miss the trees of earlier commits. */
+const GC_CONFIG = '[gc]\n\tauto = 0\n[maintenance]\n\tauto = false\n';
 const SHA256_CONFIG = '\trepositoryformatversion = 1\n[extensions]\n\tobjectformat = sha256\n';
 
 /**
@@ -79,6 +84,7 @@ function readRepository(root: string): Repository {
   const tree = commit ? listGit(root, ['--no-replace-objects', 'ls-tree', '-rtz', commit]) : [];
   return {
     commit,
+    history: readHistory(root, commit),
     branch: query('symbolic-ref', '--quiet', 'HEAD'),
     committed: tree.map((record) => {
       const [mode = '', , id = '', name = ''] = splitRecord(record);
@@ -118,11 +124,11 @@ function checkFiles(project: Tree, { committed, index }: Repository, policy: Acc
   const { root } = project;
   const files = [...committed, ...index].filter(({ mode }) => REGULAR_FILE_MODE.test(mode));
   const names = [...new Set(files.map(({ name }) => name))];
-  const omitted = new Set(listOmitted(project));
+  const omitted = new Set(listMissing(project));
   const ignored = names.find((name) =>
     [...listAncestors(name), name].some((each) => omitted.has(each)),
   );
-  if (ignored) throw new Error(`it holds ${ignored}, which is now ignored`);
+  if (ignored) throw new Error(`it holds ${ignored}, which is ignored or left out`);
   const secret = names.find((name) => !policy(`${root}/${name}`, 'read'));
   if (secret) throw new Error(`it holds ${secret}, which is protected`);
   checkFilters(root, names);
@@ -139,11 +145,11 @@ function checkFilters(root: string, names: readonly string[]): void {
   }
 }
 
-function listObjects(root: string, { commit, committed, index }: Repository): string[] {
+function listObjects(root: string, { commit, history, committed, index }: Repository): string[] {
   const ids = new Set([...committed, ...index].map(({ id }) => id));
   if (!commit) return [...ids];
   const tree = runGit(root, ['--no-replace-objects', 'rev-parse', `${commit}^{tree}`]).trim();
-  return [commit, tree, ...ids];
+  return [...new Set([...history.objects, tree, ...ids])];
 }
 
 function sumObjectSizes(root: string, ids: readonly string[]): number {
@@ -156,13 +162,17 @@ function sumObjectSizes(root: string, ids: readonly string[]): number {
  * Writes the repository's HEAD, branch and configuration. `git init` would use the formats of the
  * local git, which the node's may not know.
  */
-function writeFiles(path: string, project: Tree, { commit, branch, index }: Repository): void {
+function writeFiles(path: string, project: Tree, repository: Repository): void {
+  const { commit, branch, history, index } = repository;
   const isSha256 = (commit || index[0]?.id)?.length === 64;
+  // git would choose a shorter one for so few objects.
+  const abbreviation = commit ? `\tabbrev = ${history.abbreviationLength}\n` : '';
   const files = {
     HEAD: branch ? `ref: ${branch}\n` : `${commit}\n`,
-    config: UPLOAD_CONFIG + CONFIG + (isSha256 ? SHA256_CONFIG : ''),
+    config: UPLOAD_CONFIG + GC_CONFIG + CONFIG + abbreviation + (isSha256 ? SHA256_CONFIG : ''),
     'info/exclude': joinLines(listExcludePatterns(project)),
-    ...(commit && { shallow: `${commit}\n` }),
+    ...(commit && { shallow: joinLines(history.boundary) }),
+    ...Object.fromEntries(history.tags.map(({ name, id }) => [name, `${id}\n`])),
     ...(commit && branch && { [branch]: `${commit}\n` }),
   };
   for (const name of ['objects/pack', 'refs']) mkdirSync(`${path}/${name}`, { recursive: true });
@@ -178,8 +188,8 @@ function writeFiles(path: string, project: Tree, { commit, branch, index }: Repo
  * environment no longer is.
  */
 function listExcludePatterns(project: Tree): string[] {
-  const [omitted, directories] = [new Set(listOmitted(project)), new Set(project.directories)];
-  return project.ignored
+  const [omitted, directories] = [new Set(listMissing(project)), new Set(project.directories)];
+  return project.omitted
     .filter((name) => !omitted.has(name) || directories.has(name))
     .map((name) => `/${name.replaceAll(/[\\*?[ ]/g, '\\$&').replaceAll('\n', '?')}`);
 }
@@ -202,8 +212,16 @@ function writePack(root: string, path: string, ids: readonly string[]): void {
  */
 function writeIndex({ root, links }: Tree, path: string, index: readonly IndexEntry[]): void {
   const env = isolate(root, path);
-  const records = index.map(({ mode, id, stage, name }) => `${mode} ${id} ${stage}\t${name}`);
+  const added = listGit(root, ['diff-files', '-z', '--name-only', '--diff-filter=A']);
+  const intended = new Set(added);
+  const staged = index.filter(({ name }) => !intended.has(name));
+  const records = staged.map(({ mode, id, stage, name }) => `${mode} ${id} ${stage}\t${name}`);
   runGit(root, ['update-index', '-z', '--index-info'], { env, input: joinRecords(records) });
+  if (added.length > 0) {
+    runGit(root, ['--literal-pathspecs', 'add', '--intent-to-add', '--force', '--', ...added], {
+      env,
+    });
+  }
   runGit(root, ['update-index', '-q', '--unmerged', '--refresh'], { env });
 
   // Settings such as core.autocrlf affect what counts as modified.

@@ -7,16 +7,14 @@ import type { Request } from '../core/wire/request.ts';
 import { type AccessCheck, loadAccessCheck } from '../export-policy/path-access.ts';
 import { findProgram } from '../os/processes/program-search.ts';
 import { listNames } from '../os/read-files.ts';
+import type { PathFilter } from '../project/copy/path-filter.ts';
+import { findAlias, findProjectRoot } from '../project/copy/root.ts';
+import { checkDecided } from '../project/copy/undecided.ts';
 import { hashValue } from '../project/files/digest.ts';
 import { createLinkEntry, toStoredEntry } from '../project/files/entry.ts';
 import { findRealPath, listTree } from '../project/files/listing.ts';
-import {
-  findAlias,
-  findProjectRoot,
-  type Selection,
-  selectProject,
-} from '../project/copy/selection.ts';
-import { checkSizeLimit } from '../project/copy/size-limit.ts';
+import { type Selection, selectProject } from '../project/copy/selection.ts';
+import { checkSizeLimit, withoutIncluded } from '../project/copy/size-limit.ts';
 import { createTree, type Tree } from '../project/copy/tree.ts';
 import { isSystemPath, listExecutables } from './paths.ts';
 import { inspectPython, type Python, readActivatedPrefix } from './python.ts';
@@ -24,6 +22,7 @@ import { inspectPython, type Python, readActivatedPrefix } from './python.ts';
 /** The local files of a job. */
 export interface Snapshot {
   readonly project: Tree;
+  readonly filter: PathFilter;
   /** The environments, each after those that it may depend on. */
   readonly environments: readonly Tree[];
   /** The number of active environments, which come first. The job can do without the later ones. */
@@ -46,23 +45,32 @@ export const NOT_IN_ENVIRONMENT = /^(?:envs|pkgs|conda-bld)$/;
  */
 const UNVERSIONED = new RegExp(`${NOT_IN_ENVIRONMENT.source}|__pycache__$`);
 
-/** Lists the project and the active environments. Rejects if they exceed DSH_SNAPSHOT_LIMIT. */
-export async function planSnapshot(request: Request): Promise<Snapshot> {
+/**
+ * Lists the project and the active environments. Rejects if an ignored file is undecided, or if they
+ * exceed DSH_SNAPSHOT_LIMIT.
+ */
+export async function planSnapshot(request: Request, filter: PathFilter): Promise<Snapshot> {
   const policy = await loadAccessCheck(process.cwd(), request.allowedPaths);
   const [program = ''] = readCommandText(request.command).argv;
   const interpreter = findInterpreter(program);
   const python = interpreter ? inspectPython(interpreter) : undefined;
   const environments = listActivePrefixes(python).map(listEnvironment);
-  const project = planProject(request.includedPaths, environments);
-  checkSizeLimit('the snapshot', project, environments);
+  const project = planProject(filter, environments);
+  checkDecided(project.root, project, filter, request.outputFiles);
+  checkSize(project, environments, filter);
   return {
     project,
+    filter,
     environments,
     activeCount: environments.length,
     python,
     otherPythons: [],
     policy,
   };
+}
+
+function checkSize(project: Tree, environments: readonly Tree[], filter: PathFilter): void {
+  checkSizeLimit('the snapshot', withoutIncluded(project, filter), environments);
 }
 
 /** Returns the Python that is the command's program, the active environment's, or its script's. */
@@ -97,14 +105,14 @@ export function listEnvironment(prefix: string): Tree {
     throw new Error(`the active environment ${prefix} is gone; deactivate it`);
   }
   const entries = listTree(prefix, '.', UNVERSIONED);
-  return createTree(prefix, { entries, directories: [], ignored: [] });
+  return createTree(prefix, { entries, directories: [], omitted: [] });
 }
 
 /**
  * Selects the project's files. A plain copy of an environment among them would not work, so each
  * one is either linked or left empty.
  */
-function planProject(includedPaths: readonly string[], environments: readonly Tree[]): Tree {
+function planProject(filter: PathFilter, environments: readonly Tree[]): Tree {
   const root = findProjectRoot();
   const prefixes = environments.map((each) => each.root);
   if (prefixes.some((prefix) => isWithin(root, prefix))) {
@@ -116,7 +124,7 @@ function planProject(includedPaths: readonly string[], environments: readonly Tr
   const inside = prefixes
     .filter((each) => isWithin(each, root))
     .map((each) => relative(root, each));
-  let selection = selectProject(root, includedPaths);
+  let selection = selectProject(root, filter);
   for (const name of new Set([...inside, ...listVirtualenvs(root)])) {
     selection = leaveEmpty(selection, name);
     const isActive = prefixes.includes(findRealPath(`${root}/${name}`)!);
@@ -130,12 +138,12 @@ export function listVirtualenvs(root: string): string[] {
   return listNames(root).filter((name) => existsSync(`${root}/${name}/pyvenv.cfg`));
 }
 
-function leaveEmpty({ entries, directories, ignored }: Selection, top: string): Selection {
+function leaveEmpty({ entries, directories, omitted }: Selection, top: string): Selection {
   const isOutside = (name: string): boolean => !isWithin(name, top);
   return {
     entries: entries.filter(({ name }) => isOutside(name)),
     directories: [...directories.filter(isOutside), top],
-    ignored: [...ignored.filter(isOutside), top],
+    omitted: [...omitted.filter(isOutside), top],
   };
 }
 
@@ -144,7 +152,7 @@ function linkEnvironment(selection: Selection, root: string, name: string): Sele
   return {
     entries: [...selection.entries, createLinkEntry(name, `${root}/${name}`)],
     directories: selection.directories.filter((each) => each !== name),
-    ignored: selection.ignored,
+    omitted: selection.omitted,
   };
 }
 
@@ -160,7 +168,7 @@ export function addVirtualenv(snapshot: Snapshot, name: string): Snapshot {
 
   const project = createTree(alias, linkEnvironment(snapshot.project, root, name));
   const environments = [...snapshot.environments, ...added];
-  checkSizeLimit('the snapshot', project, environments);
+  checkSize(project, environments, snapshot.filter);
   return { ...snapshot, project, environments, otherPythons: [...snapshot.otherPythons, python] };
 }
 
@@ -170,8 +178,13 @@ export function nameEnvironments({ environments }: Snapshot, inputs: unknown): s
   let version = hashValue(inputs);
   for (const tree of environments) {
     // An environment may refer to those before it, so its version includes theirs.
-    version = hashValue([version, { ...tree, entries: tree.entries.map(toStoredEntry) }]);
+    version = hashValue([version, describeEnvironment(tree)]);
     names.push(`${hashValue(tree.root)}-${version}`);
   }
   return names;
+}
+
+/** Returns what an environment's version depends on. Any change of this form renames all copies. */
+function describeEnvironment({ root, alias, entries, links }: Tree): unknown {
+  return { root, alias, entries: entries.map(toStoredEntry), directories: [], ignored: [], links };
 }

@@ -22,7 +22,7 @@ export function mayHaveStorage(path: string, workingDirectory: string): boolean 
   return workingDirectory !== '' && path !== workingDirectory && isWithin(path, workingDirectory);
 }
 
-/** Returns the ID of this caller's storage for an absolute local path. */
+/** Returns the ID of this caller's storage for an absolute local path, or a project's ID. */
 export function deriveStorageId(path: string): string {
   const { createHash } = process.getBuiltinModule('node:crypto');
   // Clones share a machine ID, and unrelated laptops may share a name.

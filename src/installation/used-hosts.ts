@@ -20,7 +20,7 @@ const usedHostSchema = v.object({
   node: v.exactOptional(v.object({ name: v.string(), clusterId: v.string() })),
   /**
    * A storage on the host (`node-storage.ts`), each of which has an additional record. `path` is
-   * local.
+   * the local one of `--node-dir`, or the ID of a workspace's project.
    */
   storage: v.exactOptional(v.object({ path: v.string(), directory: v.string() })),
   /**

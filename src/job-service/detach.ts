@@ -1,6 +1,7 @@
 /** Turns the request of `dsh --detach` into a job. */
 import { hostname } from 'node:os';
 import type { Writable } from 'node:stream';
+import { explainBuildNode } from '../core/placement/build-node.ts';
 import type { JobResponse } from '../core/wire/job-frames.ts';
 import type { Request } from '../core/wire/request.ts';
 import {
@@ -18,6 +19,7 @@ import { queryJobs } from './queries.ts';
 import type { Service } from './service-state.ts';
 import { submitJob } from './submit.ts';
 import { bootId } from './supervision.ts';
+import { admitJobToProject } from './synced-project.ts';
 
 /**
  * Submits the job, and returns what the client prints.
@@ -39,12 +41,20 @@ export async function submitDetachedJob(
   const launch = readLaunch(pid);
   const notice = await validateExclusions(request, launch);
   const dependency = await resolveAfter(request, launch, (query) => queryJobs(service, query));
-  const submission = await toSubmission(request, launch, dependency);
-  const submitters = listSubmitters(pid);
-  const id = await submitJob(service, client, key, { submission, launch, submitters });
-  return {
-    id: String(id),
-    notice,
-    message: `the job reads your live files, so edits affect it, and it pauses while ${hostname()} sleeps; --detach=NODE hands NODE a snapshot instead`,
-  };
+  const buildNode = request.files === 'sync' ? await admitJobToProject(request, launch) : undefined;
+  const placed = buildNode ? { ...request, only: [buildNode] } : request;
+  const submission = await toSubmission(placed, launch, dependency);
+  const job = { submission, launch, submitters: listSubmitters(pid) };
+  const id = await submitJob(service, client, key, job).catch((error: Error) => {
+    if (buildNode) error.message += `; ${explainBuildNode(buildNode)}`;
+    throw error;
+  });
+  return { id: String(id), notice, message: describeDependence(request) };
+}
+
+/** Returns the reminder of what a job needs from this machine. */
+function describeDependence({ files }: Request): string {
+  return files === 'sync'
+    ? `the job copies the project when it starts, and its results arrive while ${hostname()} is awake`
+    : `the job reads your live files, so edits affect it, and it pauses while ${hostname()} sleeps; --detach=NODE hands NODE a snapshot instead`;
 }

@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:os';
 import { getSystemErrorMap } from 'node:util';
-import { openFile } from './streams/descriptor.ts';
+import { openFile } from './open-file.ts';
 import { loadAddon } from './addon.ts';
 
 const LOCK_OPERATIONS = { shared: 1, exclusive: 2 };

@@ -8,7 +8,7 @@
  */
 import { accessSync, constants, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
 import * as v from 'valibot';
-import { openFile } from './streams/descriptor.ts';
+import { openFile } from './open-file.ts';
 import { orUndefined } from '../core/result.ts';
 import { ignoreMissing } from './system-error.ts';
 

@@ -6,17 +6,45 @@ import { createAccessCheck } from '../export-policy/path-access.ts';
 import { recordDataHome } from '../installation/data-home.ts';
 import { isWorkspace } from '../installation/node-storage.ts';
 import { listUsedHosts, recordUsedHost } from '../installation/used-hosts.ts';
-import { findAlias, findProjectRoot } from '../project/copy/selection.ts';
+import {
+  findLastRoot,
+  findProject,
+  openProject,
+  type Project,
+  readDecisions,
+} from '../project/copy/identity.ts';
+import { createPathFilter } from '../project/copy/path-filter.ts';
+import { checkWords, createMoves } from '../project/copy/relocation.ts';
+import { findAlias, findProjectRoot } from '../project/copy/root.ts';
+import { selectProject } from '../project/copy/selection.ts';
+import { checkDecided } from '../project/copy/undecided.ts';
 import type { CommandContext } from './compare/comparison.ts';
 import { checkProjectSize, readFileSet, selectFiles } from './compare/file-set.ts';
-import { rememberIncludes, resolveIncluded } from './includes.ts';
+import { rememberIncludes } from '../project/copy/includes.ts';
+import { migrateLateEdits } from './compare/migration.ts';
 import { ListingCache } from './node/listing-cache.ts';
-import { readProjectRecord } from './state/project-record.ts';
-import type { PreparedWorkspace, Reporter, SyncRequest } from './protocol.ts';
+import { readProjectRecord } from '../project/copy/project-record.ts';
+import type {
+  Inspection,
+  InspectionRequest,
+  PreparedWorkspace,
+  Reporter,
+  SyncRequest,
+} from './protocol.ts';
 import { startListing } from './node/remote-listing.ts';
 import { locateListingCache, locateWorkspaceRecord } from './state/state-paths.ts';
 import { collectResults, prepareWorkspace } from './synchronize.ts';
 import { createWorkspace, type NodeAccess, reopenWorkspace } from './node/workspace.ts';
+
+/** Examines a command's project without a node. Throws if the command must not start. */
+export function inspectProject(request: InspectionRequest): Inspection {
+  const project = enterProject(request.directory);
+  if (request.checksDecisions) {
+    const { filter } = rememberIncludes(project, request.includedPaths);
+    checkDecided(project.root, selectProject(project.root, filter), filter, request.outputFiles);
+  }
+  return { buildNodes: readProjectRecord(project.id).buildHosts.map(({ node }) => node) };
+}
 
 /** Prepares a workspace, or fetches the results from a prepared one. Throws a one-line error. */
 export async function handleRequest(
@@ -25,68 +53,76 @@ export async function handleRequest(
   report: Reporter,
 ): Promise<PreparedWorkspace> {
   const { prepared, destination, directory } = request;
-  const root = prepared?.project ?? findRoot(directory);
-  const cache = new ListingCache(shell, locateListingCache(destination, root));
+  const project = prepared ? reenterProject(prepared.project.id) : enterProject(directory);
+  const cache = new ListingCache(shell, locateListingCache(destination, project.id));
   const node = { peer, shell, cache };
-  if (!prepared) return await prepare(request, node, root, report);
-  await collect(request, node, prepared, report);
+  if (!prepared) return await prepare(request, node, project, report);
+  await collect(request, node, { ...prepared, project }, report);
   return prepared;
+}
+
+function enterProject(directory: string): Project {
+  process.chdir(directory);
+  return openProject(findProjectRoot());
+}
+
+/** Returns to a command's project. The command's own directory may be gone by now. */
+function reenterProject(id: string): Project {
+  const project = findProject(id);
+  if (!project) throw new Error(`the project ${findLastRoot(id)} has been moved or deleted`);
+  process.chdir(project.root);
+  return project;
 }
 
 async function prepare(
   request: SyncRequest,
   node: NodeAccess,
-  root: string,
+  project: Project,
   report: Reporter,
 ): Promise<PreparedWorkspace> {
   const { destination, remoteShell, directory } = request;
-  const givenNames = request.includedPaths.map((path) => resolveIncluded(root, directory, path));
-  const includes = rememberIncludes(root, givenNames, request, report);
-  const includedNames = includes.map(({ name }) => name);
-  const known = listKnownDirectories(destination, root);
+  const { id, root } = project;
+  migrateLateEdits(project);
+  const { filter, given } = rememberIncludes(
+    project,
+    request.includedPaths,
+    request.untrustedIdentity,
+  );
+  const known = listKnownDirectories(destination, id);
 
   // The node works while the files are listed, unless a refusal would leave a new workspace behind.
-  const opening = known.length > 0 ? createWorkspace(node, root, known) : undefined;
+  const opening = known.length > 0 ? createWorkspace(node, project, known) : undefined;
   opening?.catch(() => {});
   const listing = opening && startListing(node.cache);
-  const select = () => selectFiles(root, includedNames, relative(root, directory));
+  const select = () => selectFiles(root, filter, relative(root, directory));
   const files = select();
+  if (request.jobId === undefined) checkDecided(root, files, filter, request.outputFiles);
   if (!opening) checkProjectSize(files);
-  const workspace = await (opening ?? createWorkspace(node, root, known));
+  const workspace = await (opening ?? createWorkspace(node, project, known));
 
   const { lockPath } = workspace;
-  const storage = { path: root, directory: dirname(lockPath) };
+  const storage = { path: id, directory: dirname(lockPath) };
   await recordUsedHost({ destination, remoteShell: [...remoteShell], storage });
   await reportLocation(destination, workspace.dataHome, storage.directory, report);
-  const project = {
-    ...createContext(request, lockPath, report),
-    includes,
-    givenNames,
-    files,
-    select,
-    listing,
-  };
+  const moves = createMoves([root, findAlias(root)], workspace.root);
+  checkWords(request.argv, moves);
+  const view = { ...createContext(request, project, lockPath, report), files, select, listing };
   return {
-    project: root,
+    project,
     repositories: files.repositories,
     directory: join(workspace.root, relative(root, directory)),
-    moves: [...new Set([root, findAlias(root)])].map((path) => [path, workspace.root]),
-    givenNames,
+    moves,
+    givenNames: given.filter(({ glob }) => glob === undefined).map(({ name }) => name),
     lockPath,
     recordDirectory: locateWorkspaceRecord(lockPath),
-    start: await prepareWorkspace(workspace, project),
+    start: await prepareWorkspace(workspace, view),
   };
 }
 
-function findRoot(directory: string): string {
-  process.chdir(directory);
-  return findProjectRoot();
-}
-
-function listKnownDirectories(destination: string, root: string): string[] {
+function listKnownDirectories(destination: string, projectId: string): string[] {
   const hosts = listUsedHosts().filter((host) => host.destination === destination);
   return hosts
-    .flatMap(({ storage }) => (storage?.path === root ? storage.directory : []))
+    .flatMap(({ storage }) => (storage?.path === projectId ? storage.directory : []))
     .filter(isWorkspace);
 }
 
@@ -108,36 +144,24 @@ async function reportLocation(
 async function collect(
   request: SyncRequest,
   node: NodeAccess,
-  { project: root, repositories, givenNames, lockPath, start }: PreparedWorkspace,
+  prepared: PreparedWorkspace,
   report: Reporter,
 ): Promise<void> {
-  // The command's directory may be gone by now.
-  process.chdir(root);
-  const opening = reopenWorkspace(node, root, lockPath);
+  const { project, repositories, lockPath } = prepared;
+  const opening = reopenWorkspace(node, project, lockPath);
   opening.catch(() => {});
   const listing = startListing(node.cache);
-  const { includes } = readProjectRecord(root);
-  const files = readFileSet(
-    root,
-    [...givenNames, ...includes.map(({ name }) => name)],
-    repositories,
-  );
-  const project = {
-    ...createContext(request, lockPath, report),
-    includes,
-    givenNames,
-    files,
-    listing,
-  };
-  await collectResults(await opening, project, start);
+  const files = readFileSet(project.root, createPathFilter(readDecisions(project)), repositories);
+  const view = { ...createContext(request, project, lockPath, report), files, listing };
+  await collectResults(await opening, view, prepared, request);
 }
 
 function createContext(
-  request: SyncRequest,
+  { busyLockPaths, rules, outputFiles }: SyncRequest,
+  { id: projectId }: Project,
   lockPath: string,
   report: Reporter,
-): Omit<CommandContext, 'includes' | 'givenNames'> {
-  const { busyLockPaths, rules, outputFiles } = request;
+): CommandContext {
   const isShared = busyLockPaths.includes(lockPath);
-  return { isShared, policy: createAccessCheck(rules), outputFiles, report };
+  return { projectId, isShared, policy: createAccessCheck(rules), outputFiles, report };
 }

@@ -6,9 +6,9 @@ import { setFlagsFromString } from 'node:v8';
 import { readLines } from '../os/streams/line-splitter.ts';
 import { printLine } from '../os/streams/print.ts';
 import { findBug, formatStack } from '../os/system-error.ts';
-import { handleRequest } from './handle-request.ts';
+import { handleRequest, inspectProject } from './handle-request.ts';
 import { createPeer } from './node/peer.ts';
-import type { PreparedWorkspace, Reporter, SyncEvent, SyncRequest } from './protocol.ts';
+import type { Reporter, SyncEvent, SyncMessage } from './protocol.ts';
 import { NodeError, startShellSession } from './node/shell-session.ts';
 
 // By default, the heap grows to four times the live data, which doubles the peak for a large project.
@@ -27,8 +27,8 @@ readLines(process.stdin)
 
 async function respond(line: string): Promise<void> {
   try {
-    const prepared = await perform(JSON.parse(line), (kind, message) => send({ kind, message }));
-    send({ kind: 'done', prepared });
+    const value = await perform(JSON.parse(line), (kind, message) => send({ kind, message }));
+    send({ kind: 'done', value });
   } catch (error) {
     if (findBug(error)) sendStack(error);
     const { message } = error as Error;
@@ -37,12 +37,13 @@ async function respond(line: string): Promise<void> {
   }
 }
 
-async function perform(request: SyncRequest, report: Reporter): Promise<PreparedWorkspace> {
-  process.umask(request.umask);
-  const peer = createPeer(request, report);
-  using shell = await startShellSession(peer);
+async function perform(message: SyncMessage, report: Reporter): Promise<unknown> {
   try {
-    return await handleRequest(request, { peer, shell }, report);
+    if ('inspect' in message) return inspectProject(message.inspect);
+    process.umask(message.copy.umask);
+    const peer = createPeer(message.copy, report);
+    using shell = await startShellSession(peer);
+    return await handleRequest(message.copy, { peer, shell }, report);
   } finally {
     // An idle process must not keep the project's disk busy.
     process.chdir('/');

@@ -1,7 +1,29 @@
 /** The messages between the agent and the program that copies a project. Each is a line of JSON. */
+import type { Project } from '../project/copy/identity.ts';
+import type { Moves } from '../project/copy/relocation.ts';
 
 /** A line on the program's stdin. The program stops if its stdin ends. */
-export interface SyncRequest {
+export type SyncMessage = { readonly inspect: InspectionRequest } | { readonly copy: SyncRequest };
+
+/** A request to examine a command's project, before the command has a node. */
+export interface InspectionRequest {
+  /** The command's local working directory. */
+  readonly directory: string;
+  readonly includedPaths: readonly string[];
+  /** The `DEVICE INODE` of each file that the command's output goes to. */
+  readonly outputFiles: readonly string[];
+  /** Whether to refuse the command if an ignored local file is undecided. */
+  readonly checksDecisions: boolean;
+}
+
+/** What is known about a project before its command is placed. */
+export interface Inspection {
+  /** The hosts on which commands have written files that are not copied, the latest first. */
+  readonly buildNodes: readonly string[];
+}
+
+/** A request to prepare a workspace, or to fetch from it. */
+export interface SyncRequest extends Omit<InspectionRequest, 'checksDecisions'> {
   readonly node: string;
   readonly destination: string;
   readonly remoteShell: readonly string[];
@@ -10,14 +32,12 @@ export interface SyncRequest {
   /** The environment of a client that reaches the node through the same agent. */
   readonly clientEnvironment: NodeJS.ProcessEnv;
   readonly leaseMs: number;
-  /** The command's local working directory. */
-  readonly directory: string;
+  readonly argv: readonly string[];
+  /** The ID of the detached job that the command belongs to. That was checked at its submission. */
+  readonly jobId?: string | undefined;
   readonly umask: number;
-  readonly includedPaths: readonly string[];
   /** The command's rules of the export policy. */
   readonly rules: readonly string[];
-  /** The `DEVICE INODE` of each file that the command's output goes to. */
-  readonly outputFiles: readonly string[];
   /** The `lockPath` of each workspace in which a command is running. */
   readonly busyLockPaths: readonly string[];
   /** The workspace to fetch from, as the first request returned it. Absent before the command. */
@@ -26,15 +46,13 @@ export interface SyncRequest {
 
 /** A workspace that is ready for a command. */
 export interface PreparedWorkspace {
-  /** The local project. */
-  readonly project: string;
+  readonly project: Project;
   /** The names of its repositories. */
   readonly repositories: readonly string[];
   /** The command's working directory on the node. */
   readonly directory: string;
-  /** The path mappings: each spelling of the project's path, with the path of its copy. */
-  readonly moves: readonly (readonly [from: string, to: string])[];
-  /** The names in the project of the request's `includedPaths`. */
+  readonly moves: Moves;
+  /** The names in the project of the request's `includedPaths`, other than patterns. */
   readonly givenNames: readonly string[];
   /** The file that the command must lock. */
   readonly lockPath: string;
@@ -53,8 +71,8 @@ export interface StartState {
 }
 
 /** A line on the program's stdout. The last one for each request is `done` or `error`. */
-export type SyncEvent =
-  { readonly kind: Severity; readonly message: string } | UnexpectedErrorEvent | SyncOutcome;
+export type SyncEvent<Value = unknown> =
+  { readonly kind: Severity; readonly message: string } | UnexpectedErrorEvent | SyncOutcome<Value>;
 
 /** The stack of an unexpected error, for the agent's log. */
 interface UnexpectedErrorEvent {
@@ -63,8 +81,8 @@ interface UnexpectedErrorEvent {
 }
 
 /** The outcome of a request. After an error that `isNodeSpecific`, another node may still work. */
-export type SyncOutcome =
-  | { readonly kind: 'done'; readonly prepared: PreparedWorkspace }
+export type SyncOutcome<Value> =
+  | { readonly kind: 'done'; readonly value: Value }
   | { readonly kind: 'error'; readonly message: string; readonly isNodeSpecific: boolean };
 
 /**

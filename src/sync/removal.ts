@@ -1,9 +1,10 @@
 /** Deletes a workspace for `dshctl clean`, unless that would destroy the only copy of a file. */
 import { existsSync } from 'node:fs';
-import { basename, dirname } from 'node:path';
+import { dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { buildHostScript } from '../installation/installation.ts';
+import { findLastRoot, findProject, type Project } from '../project/copy/identity.ts';
 import { findRejection } from '../project/files/base.ts';
 import { readDigest } from '../project/files/digest.ts';
 import type { Entry } from '../project/files/entry.ts';
@@ -13,6 +14,8 @@ import { isBytecode } from '../project/files/names.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
 import { removeListings } from './node/listing-cache.ts';
 import { migrateTrash } from './compare/migration.ts';
+import { listCopyNames } from './node/workspace.ts';
+import { forgetHost } from './state/build-hosts.ts';
 import { removeRecord, type SyncRecord, withSyncRecord } from './state/record.ts';
 import { parseListing, readRemoteDigests } from './node/remote-listing.ts';
 import { type ShellSession, startShellSession } from './node/shell-session.ts';
@@ -40,34 +43,37 @@ const FIND_TRASHED = String.raw`[ ! -e "$storage/trash" ] || find "$storage/tras
 /**
  * Deletes a workspace and its local record.
  *
- * @param project The project's path according to the local records. Without it, no file counts as saved.
+ * @param projectId The project according to the local records. Without it, no file counts as saved.
  * @param isForced Whether to delete files that exist only there.
  * @throws If a command is using it, or if it has such files.
  */
 export async function removeWorkspace(
   login: FilteredLogin,
   storage: string,
-  project: string | undefined,
+  projectId: string | undefined,
   isForced: boolean,
 ): Promise<StorageRemoval> {
   using shell = await startShellSession(login);
   const functions = buildHostScript(['workspace', 'remove-storage'], { storage });
   const [lockPath] = await shell.run(`${functions}\n${LOCK}`);
-  if (project !== undefined) {
-    removeListings(locateListingCache(login.host.destination, project));
-  }
+  const { name, destination } = login.host;
+  if (projectId !== undefined) removeListings(locateListingCache(destination, projectId));
   if (lockPath === undefined) {
     await shell.run('remove_storage');
+    if (projectId !== undefined) forgetHost(projectId, destination);
     return { hasExisted: false };
   }
   // Another path would select the record of another workspace.
   if (dirname(lockPath) !== storage) throw new Error('the node reported a different workspace');
   return await withSyncRecord(lockPath, async (record) => {
-    if (!isForced) await checkSaved(shell, login.host.name, storage, project, record);
+    if (!isForced) await checkSaved(shell, name, storage, projectId, record);
     await shell.run('cd /; remove_storage');
-    if (project !== undefined) migrateTrash(record, project);
+    if (projectId !== undefined) {
+      forgetHost(projectId, destination);
+      migrateTrash(record, projectId);
+    }
     removeRecord(record);
-    const trash = project && locateTrash(project);
+    const trash = projectId && locateTrash(projectId);
     return { hasExisted: true, keptTrash: trash && existsSync(trash) ? trash : undefined };
   });
 }
@@ -77,12 +83,18 @@ async function checkSaved(
   shell: ShellSession,
   node: string,
   storage: string,
-  project: string | undefined,
+  projectId: string | undefined,
   record: SyncRecord,
 ): Promise<void> {
-  if (project === undefined) {
+  if (projectId === undefined) {
     throw new Error(
       "this machine has no record of the workspace's project, so dsh cannot check for unfetched files; get what you need, and then pass --force",
+    );
+  }
+  const project = findProject(projectId);
+  if (!project) {
+    throw new Error(
+      `the project ${findLastRoot(projectId)} is gone, so only the node may have the files in ${storage}/files; if you have moved the project, run this command there; otherwise get what you need, and then pass --force`,
     );
   }
   const [trashed] = await shell.run(FIND_TRASHED);
@@ -109,7 +121,7 @@ async function checkSaved(
   );
   const unsaved = uncertain.filter(({ remote, local }) => {
     const digest = remote.kind === 'link' ? readDigest('', remote) : digests.get(remote.name);
-    return !local || digest === undefined || digest !== readDigest(project, local);
+    return !local || digest === undefined || digest !== readDigest(project.root, local);
   });
   if (unsaved.length === 0) return;
   const names = formatNames(unsaved.map(({ name }) => name));
@@ -119,16 +131,14 @@ async function checkSaved(
 }
 
 /** Finds the local copy of a node's file. A version that has reached the caller is saved, as long as the local file is still there. */
-function findCopy(project: string, record: SyncRecord, remote: Entry) {
-  const prefix = `${basename(project)}/`;
-  const name = remote.name.startsWith(prefix)
-    ? remote.name.slice(prefix.length)
-    : `../${remote.name}`;
+function findCopy(project: Project, record: SyncRecord, remote: Entry) {
+  const top = listCopyNames(project.id).find((each) => remote.name.startsWith(`${each}/`));
+  const name = top === undefined ? `../${remote.name}` : remote.name.slice(top.length + 1);
   const read = (root: string) =>
     isForbiddenName(name) ? undefined : orUndefined(() => readReachableEntry(root, name));
   const rejection = findRejection(record.base, name, remote);
   const isCommon = record.base.common.get(name)?.remoteVersion === remote.version;
-  const directory = rejection ? rejection.directory : isCommon && project;
+  const directory = rejection ? rejection.directory : isCommon && project.root;
   const isSaved = !!directory && read(directory) !== undefined;
-  return { name, remote, local: read(project), isSaved };
+  return { name, remote, local: read(project.root), isSaved };
 }

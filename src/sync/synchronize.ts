@@ -1,34 +1,39 @@
 /** The two halves of `dsh --sync`: what happens before a command, and what happens after it. */
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatNames } from '../core/text/name-list.ts';
 import { formatSize } from '../core/text/quantity.ts';
 import { describeRemoval } from '../installation/node-storage.ts';
 import { sumSizes } from '../project/files/entry.ts';
-import { describeOmitted } from '../project/copy/selection.ts';
+import { listAllAncestors } from '../project/files/names.ts';
 import type { CommandContext, Comparison } from './compare/comparison.ts';
+import { findChanges } from './fetch/changes.ts';
+import { reportUndecided } from './fetch/uncopied.ts';
 import { reportUnresolved } from './state/conflicts.ts';
 import { fetchChanges } from './fetch/fetch.ts';
-import { checkProjectSize, type FileSet, type LocalFiles } from './compare/file-set.ts';
-import { hasInclude, isIncluded } from './include-plan.ts';
+import {
+  checkProjectSize,
+  type FileSet,
+  listDeleted,
+  type LocalFiles,
+} from './compare/file-set.ts';
 import { checkMigratable, migrateTrash } from './compare/migration.ts';
-import type { StartState } from './protocol.ts';
+import type { PreparedWorkspace, StartState, SyncRequest } from './protocol.ts';
 import { saveRecord, type SyncRecord, withSyncRecord } from './state/record.ts';
 import { detectRestore, recoverRecord } from './compare/recovery.ts';
-import { type ListingStart, listWorkspace } from './node/remote-listing.ts';
+import { type ListingScope, type ListingStart, listWorkspace } from './node/remote-listing.ts';
 import { clearUnfetched, reportUnfetched } from './state/unfetched.ts';
 import { sendChanges } from './upload/upload.ts';
 import type { Workspace } from './node/workspace.ts';
 
 /** One command's view of its project. */
-export interface Project<Files extends FileSet = FileSet> extends CommandContext {
+export interface ProjectView<Files extends FileSet = FileSet> extends CommandContext {
   readonly files: Files;
   /** The workspace's listing, if it has already been started. */
   readonly listing?: ListingStart | undefined;
 }
 
 /** A project that is to be sent. */
-export interface SendableProject extends Project<LocalFiles> {
+export interface SendableProject extends ProjectView<LocalFiles> {
   /** Lists the files again. */
   select(): LocalFiles;
 }
@@ -50,14 +55,15 @@ export function prepareWorkspace(
 ): Promise<StartState> {
   return withSyncRecord(workspace.lockPath, async (record) => {
     checkMigratable(record, workspace);
-    migrateTrash(record, project.files.root);
+    migrateTrash(record, project.projectId);
     if (record.openedSeconds === 0) announceWorkspace(workspace, project);
     detectRestore(record, workspace);
     let { files } = project;
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       const listing = attempt === 0 ? project.listing : undefined;
-      const comparison = await compare(workspace, { ...project, files, listing }, record);
-      const outcome = await fetchChanges(comparison, 'before');
+      const view = { ...project, files, listing };
+      const comparison = await compare(workspace, view, record, coverDeleted(files, record));
+      const outcome = await fetchChanges(comparison, findChanges(comparison), 'before');
       if (!project.isShared && !workspace.isInUse) record.pendingCommandCount = 0;
       if (outcome !== 'unchanged') saveRecord(record);
       clearUnfetched(workspace.lockPath);
@@ -75,11 +81,9 @@ export function prepareWorkspace(
       if (!isCovered) continue;
       // This follows the fetch, so that the limit never holds back an included result.
       checkProjectSize(files);
-      announceIncludes({ ...comparison, local: files });
       if (!(await sendChanges({ ...comparison, local: files }))) continue;
-      reportUnresolved(files.root, project.report);
-      reportUnfetched(files.root, project.report);
-      record.includes = project.includes;
+      reportUnresolved(project.projectId, project.report);
+      reportUnfetched(project.projectId, project.report);
       record.pendingCommandCount += 1;
       saveRecord(record);
       await awaitClockTick(workspace);
@@ -94,13 +98,13 @@ export function prepareWorkspace(
 /**
  * Fetches a command's results, and reports a failure if some are not in the project.
  *
- * @param start What `prepareWorkspace` has returned.
  * @throws If they cannot be fetched. The next command tries again.
  */
 export function collectResults(
   workspace: Workspace,
-  project: Project,
-  start: StartState,
+  project: ProjectView,
+  { start, givenNames }: PreparedWorkspace,
+  request: Pick<SyncRequest, 'directory' | 'jobId'>,
 ): Promise<void> {
   return withSyncRecord(workspace.lockPath, async (record) => {
     detectRestore(record, workspace);
@@ -113,10 +117,12 @@ export function collectResults(
       project.report('failure', message);
     }
     const comparison = await compare(workspace, project, record);
-    await fetchChanges(comparison, 'after');
+    const changes = findChanges(comparison);
+    await fetchChanges(comparison, changes, 'after');
     record.pendingCommandCount = Math.max(record.pendingCommandCount - 1, 0);
     saveRecord(record);
-    reportMissingIncludes(comparison);
+    reportMissingIncludes(comparison, givenNames);
+    await reportUndecided(comparison, changes.uncopied, request);
   });
 }
 
@@ -128,43 +134,21 @@ function announceWorkspace(
   const size = formatSize(sumSizes(files.entries));
   const removal = describeRemoval(destination, dirname(lockPath));
   report('notice', `copying ${files.root} (${size}) to a workspace on ${name}; ${removal}`);
-  const omitted = formatNames(describeOmitted(files));
-  if (omitted) {
-    report(
-      'notice',
-      `not copying what git ignores: ${omitted}; to copy a path anyway, add --include PATH`,
-    );
-  }
 }
 
-/** Reports the remembered paths that are about to go to this node for the first time. */
-function announceIncludes(comparison: Comparison<LocalFiles>): void {
-  const { workspace, record, local, includes, givenNames, report } = comparison;
-  const announced = includes.filter((include) => hasInclude(record.announcedIncludes, include));
-  const labels: string[] = [];
-  for (const include of includes.filter((each) => !announced.includes(each))) {
-    const entries = local.entries.filter(({ name }) => isIncluded([include.name], name));
-    const isGiven = isIncluded(givenNames, include.name);
-    if (isGiven || entries.length > 0) announced.push(include);
-    if (!isGiven && entries.length > 0) {
-      labels.push(`${include.name} (${formatSize(sumSizes(entries))})`);
-    }
-  }
-  record.announcedIncludes = announced;
-  if (labels.length === 0) return;
-  const node = workspace.peer.host.name;
-  report(
-    'notice',
-    `also copying ${formatNames(labels)} to ${node}, because of an earlier --include; to undo that, run dshctl uninclude PATH`,
-  );
+/** Extends a listing to the files that the user has deleted, even if their directory is now ignored. */
+function coverDeleted(files: LocalFiles, { base }: SyncRecord): ListingScope {
+  const deleted = listDeleted(base, files).filter((name) => !files.filter.isLeftOut(name));
+  return { ...files, parents: files.parents.union(listAllAncestors(deleted)) };
 }
 
 async function compare(
   workspace: Workspace,
-  { files: local, listing, ...context }: Project,
+  { files: local, listing, ...context }: ProjectView,
   record: SyncRecord,
+  scope: ListingScope = local,
 ): Promise<Comparison> {
-  const remote = await listWorkspace(workspace, local, listing);
+  const remote = await listWorkspace(workspace, scope, listing);
   await awaitClockTick(workspace);
   const comparison = { ...context, workspace, record, local, remote };
   await recoverRecord(comparison);
@@ -177,7 +161,10 @@ async function awaitClockTick(workspace: Workspace): Promise<void> {
 }
 
 /** Reports the paths of `--include` that the node lacks, because they may be mistyped. */
-function reportMissingIncludes({ givenNames, remote, report }: Comparison): void {
+function reportMissingIncludes(
+  { remote, report }: Comparison,
+  givenNames: readonly string[],
+): void {
   for (const name of givenNames) {
     if (name === '.' || remote.entries.has(name)) continue;
     report('notice', `--include ${name}: the node has no file or directory of that name`);

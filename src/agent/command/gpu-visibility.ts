@@ -8,9 +8,8 @@ import {
   UNRESTRICTED,
 } from '../../core/gpu-visibility.ts';
 import type { Gpu } from '../../core/gpus.ts';
-import { readCommandText } from '../../core/wire/command.ts';
+import { parseEnvironment, readCommandText } from '../../core/wire/command.ts';
 import { readUser } from '../../os/user.ts';
-import { parseEnvironment } from '../request.ts';
 import type { Channel } from '../transport/channel.ts';
 import { runQuery, STDOUT_ONLY } from '../transport/query.ts';
 import { TIME_SCALE } from '../transport/time-scale.ts';

@@ -2,6 +2,7 @@
 import { type ChosenNode, isRemote } from '../../core/command/placement.ts';
 import type { CommandEffect, CommandEvent, JobOutcome } from '../../core/command/transition.ts';
 import { UNRESTRICTED } from '../../core/gpu-visibility.ts';
+import { explainBuildNode } from '../../core/placement/build-node.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
 import { checkLocalOnly } from '../filesystem/local-only.ts';
 import { createLocalDirectories } from '../filesystem/mounts/node-directories.ts';
@@ -17,6 +18,7 @@ import {
 import { readConfiguredNodes } from '../../installation/membership.ts';
 import { planLocalGpus, scheduleGpuNotice } from './gpu-visibility.ts';
 import type { Invocation } from './invocation.ts';
+import { admitToProject } from './synced-project.ts';
 
 type NodeRequest = Extract<CommandEffect, { type: 'request-node' }>;
 
@@ -28,6 +30,8 @@ export class NodeClaim {
   #slot: RecipeSlot | undefined;
   #reservation = noReservation;
   #needsLocalNode = false;
+  /** The node to which the project of a `--sync` command binds it. */
+  #buildNode: string | undefined;
   /** What the command sees if its client runs it under the current placement. */
   #localGpus = UNRESTRICTED;
 
@@ -60,7 +64,13 @@ export class NodeClaim {
     if (refusal) return { type: 'invalid', reason: refusal };
     if (notice) notifier.notifyOncePerBuild(notice);
 
-    this.#needsLocalNode = request.files !== 'sync' && checkLocalOnly(request, notifier);
+    if (request.files === 'sync') {
+      const buildNode = await admitToProject(this.#invocation);
+      if (!buildNode.ok) return { type: 'invalid', reason: buildNode.reason };
+      this.#buildNode = buildNode.value;
+    } else {
+      this.#needsLocalNode = checkLocalOnly(request, notifier);
+    }
     return { type: 'admitted', unusableNodes: await unusableNodes.listAll(request) };
   }
 
@@ -75,13 +85,17 @@ export class NodeClaim {
     const profile = build && { ...build, ...services.buildThrottle.getActivity() };
 
     const placement = await services.placer.requestNode(
-      request,
+      this.#buildNode ? { ...request, only: [this.#buildNode] } : request,
       new Set(excluded),
       isLocalOnly,
       this.#pendingNotifier,
       profile,
     );
     this.#reservation = placement.reservation ?? noReservation;
+    if (placement.kind === 'refused' && this.#buildNode) {
+      // The final message may be that of an earlier attempt, so it cannot carry this.
+      this.#invocation.reply({ type: 'error', message: explainBuildNode(this.#buildNode) });
+    }
 
     if (placement.kind !== 'refused' && !this.#isFinished()) {
       const { node, nodesToWarm = [], explanation = [] } = placement;

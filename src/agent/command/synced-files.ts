@@ -1,7 +1,8 @@
 /** Gives a command of `dsh --sync` its files, by running `src/sync` before and after it. */
 import type { StartFailure } from '../../core/command/command-state.ts';
 import { DELAY_NOTICE_MS } from '../../core/command/traffic.ts';
-import { softwareVariables } from '../../project/copy/variables.ts';
+import { relocate } from '../../project/copy/relocation.ts';
+import { isHostVariable, isSoftwareVariable } from '../../project/copy/variables.ts';
 import {
   decodeCommandFields,
   editCommandText,
@@ -9,19 +10,19 @@ import {
   readCommandText,
 } from '../../core/wire/command.ts';
 import { readCommandContext } from '../../export-policy/command-grants.ts';
-import { relocate } from '../../handover/node/relocation.ts';
 import { readLocalMounts } from '../../os/mounts/local-mounts.ts';
 import type { PreparedWorkspace, Reporter, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
 import { markUnfetched } from '../../sync/state/unfetched.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { findCommandRules } from '../filesystem/session/command-rules.ts';
-import { logIfBug } from '../log.ts';
+import { logStack } from '../log.ts';
 import { getLeaseMs } from '../transport/leases.ts';
 import type { HostAccess } from './host-trust.ts';
 import type { Invocation } from './invocation.ts';
 import { createOutageReporter } from './outage-reporter.ts';
 import { home } from './prepare-files.ts';
-import { runSyncRequest } from './sync-process.ts';
+import { runSyncRequest } from '../../sync/client.ts';
+import { runInTurn } from './sync-queue.ts';
 
 /** A command, and the node that it has been placed on. */
 interface SyncTarget extends HostAccess {
@@ -34,16 +35,9 @@ interface Sync extends SyncTarget {
 }
 
 const WAIT_NOTICE_MS = 3000;
-/**
- * The caller's environment variables that the command does not get. With the caller's HOME, the
- * runner would translate a directory below it.
- */
-const omittedVariables = new Set<string>(['HOME', ...softwareVariables]);
 
 /** The workspaces of the commands that are running. */
 const running = new Set<PreparedWorkspace>();
-/** The last request for each node and directory. An array would otherwise start a process per task. */
-const queues = new Map<string, Promise<unknown>>();
 
 /**
  * Copies the project to the node. Closing the returned files fetches the results.
@@ -54,12 +48,7 @@ export async function prepareSyncedFiles(
   target: SyncTarget,
   launchParameters: LaunchParameters,
 ): Promise<CommandFiles | StartFailure> {
-  const { request, notifier, reply } = target.invocation;
-  // With -v, the client prints the node itself.
-  if (request.only.length !== 1 && request.verbosity === 0) {
-    notifier.notify(`running on ${target.node}`);
-  }
-
+  const { request, reply } = target.invocation;
   const sync = { ...target, controller: new AbortController() };
   // Until the files exist, the command's state machine cannot release them.
   const abort = (): void => sync.controller.abort();
@@ -67,7 +56,7 @@ export async function prepareSyncedFiles(
   request.clientSocket?.once('close', abort);
   const outcome = await enqueue(sync, undefined, (message) => reply({ type: 'error', message }));
   request.clientSocket?.off('close', abort);
-  if (outcome.kind === 'done') return createFiles(sync, outcome.prepared, launchParameters);
+  if (outcome.kind === 'done') return createFiles(sync, outcome.value, launchParameters);
 
   const kind = target.channel.isConnected() ? 'files-unavailable' : 'unreachable';
   return { kind, reason: outcome.message, isFinal: !outcome.isNodeSpecific };
@@ -124,7 +113,9 @@ function createFiles(
 function adaptCommand(command: Uint8Array, { moves }: PreparedWorkspace): Uint8Array {
   return editCommandText(command, (bytes, kind) => {
     const text = Buffer.from(bytes).toString('latin1');
-    if (kind === 'environment' && omittedVariables.has(text.split('=', 1)[0]!)) return undefined;
+    if (kind === 'environment' && (isHostVariable(text) || isSoftwareVariable(text))) {
+      return undefined;
+    }
     return Buffer.from(relocate(text, moves), 'latin1');
   });
 }
@@ -134,24 +125,17 @@ async function enqueue(
   sync: Sync,
   prepared: PreparedWorkspace | undefined,
   onFailure: (message: string) => void,
-): Promise<SyncOutcome> {
+): Promise<SyncOutcome<PreparedWorkspace>> {
   const { invocation, node, channel } = sync;
   const { request, notifier } = invocation;
   const outages = { ...createOutageReporter(invocation, node), onLost() {} };
   const releaseLease = channel.acquireLease(getLeaseMs(request), outages);
   const timer = setTimeout(notifier.notify, WAIT_NOTICE_MS, `${node}: waiting for another copy`);
 
-  const key = `${channel.destination}\0${request.directory}`;
-  const outcome = Promise.resolve(queues.get(key))
-    .then(() => clearTimeout(timer))
-    .then(() => copy(sync, prepared, onFailure))
-    .catch((error: Error) => {
-      logIfBug(error);
-      return { kind: 'error', message: error.message, isNodeSpecific: false } as const;
-    });
-  queues.set(key, outcome);
-  await outcome;
-  if (queues.get(key) === outcome) queues.delete(key);
+  const outcome = await runInTurn(`${channel.destination}\0${request.directory}`, () => {
+    clearTimeout(timer);
+    return copy(sync, prepared, onFailure);
+  });
   releaseLease();
   return outcome;
 }
@@ -161,7 +145,7 @@ async function copy(
   sync: Sync,
   prepared: PreparedWorkspace | undefined,
   onFailure: (message: string) => void,
-): Promise<SyncOutcome> {
+): Promise<SyncOutcome<PreparedWorkspace>> {
   const { invocation, node, channel, controller } = sync;
   const { request, notifier, reply, traffic } = invocation;
   let isSilent = true;
@@ -177,7 +161,8 @@ async function copy(
 
   try {
     const { environment } = readCommandText(request.command);
-    const options = { environment, report, traffic, signal: controller.signal };
+    const countTraffic = (pid: number) => traffic.includeSession(pid);
+    const options = { environment, report, logStack, countTraffic, signal: controller.signal };
     return await runSyncRequest(await buildRequest(sync, prepared), options);
   } finally {
     clearTimeout(timer);
@@ -202,6 +187,8 @@ async function buildRequest(
     clientEnvironment: { ...request.environment, HOME, DSH_AGENT: services.socketPath },
     leaseMs: getLeaseMs(request),
     directory,
+    argv: readCommandText(command).argv,
+    jobId: request.detached?.split('_')[0],
     umask: fields.ok ? fields.value.umask : 0o022,
     includedPaths,
     rules: await findCommandRules({ home, context, allowedPaths }, readLocalMounts()),

@@ -61,8 +61,9 @@ export function createUnusableNodes(): UnusableNodes {
       hasAnySucceeded = true;
     },
     getNodesToSkip(request) {
-      if (failures.size === 0 || request.only.length > 0 || request.files !== 'mount')
+      if (failures.size === 0 || request.only.length > 0 || request.files !== 'mount') {
         return undefined;
+      }
       const oldestMs = performance.now() - RETRY_AFTER_MS;
       for (const [node, { atMs }] of failures) {
         if (atMs < oldestMs) failures.delete(node);

@@ -3,10 +3,11 @@ import type { Duplex } from 'node:stream';
 import { cleanText } from '../../core/text/clean-text.ts';
 import type { Frame } from '../../core/wire/frame.ts';
 import { encodeSocketRules } from '../../core/wire/sockets.ts';
+import { trackLastLine } from '../../os/processes/child-exit.ts';
 import { readLink, readText } from '../../os/read-files.ts';
 import { createFrameLink, type FrameLink } from '../../os/streams/frame-link.ts';
 import { type AwaitWrites, orderAfterWrites } from '../transport/write-barriers.ts';
-import { spawnWithPipes, trackLastLine } from '../transport/ssh.ts';
+import { spawnWithPipes } from '../transport/ssh.ts';
 import { createOrderedSender } from './ordered-sender.ts';
 
 /** An open stream. The remote mount ends with it, unless the node has reported an obstacle. */

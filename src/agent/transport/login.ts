@@ -9,6 +9,7 @@ import { parseInstallerRequest } from '../../core/text/remote-programs.ts';
 import { rejectionPattern } from '../../core/text/ssh-errors.ts';
 import { clearAttempt } from '../../installation/repair-attempts.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
+import { lastLineOf, trackLastLine, waitForExit } from '../../os/processes/child-exit.ts';
 import type { LoginMethod } from '../../ssh/remote-shell.ts';
 import { extendTimeoutMs, listLoginMethods } from '../../ssh/ssh-config.ts';
 import { prepareInstaller } from './install-runner.ts';
@@ -18,14 +19,7 @@ import {
   type LoginAction,
   OTHER_HOST_STATUS,
 } from './login-script.ts';
-import {
-  lastLineOf,
-  type SshTarget,
-  spawnWithPipes,
-  sshArgv,
-  trackLastLine,
-  waitForExit,
-} from './ssh.ts';
+import { spawnWithPipes, sshArgv, type SshTarget } from './ssh.ts';
 
 /** A running ssh, or other remote shell. */
 export interface Login {

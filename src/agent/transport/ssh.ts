@@ -1,6 +1,5 @@
 /** The command line of the remote shell that runs dshexec on a node, and helpers for child processes. */
-import type { ChildProcess, ChildProcessWithoutNullStreams } from 'node:child_process';
-import type { Readable } from 'node:stream';
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { startProcess } from '../../os/processes/child-process.ts';
 import { type LoginMethod, remoteArgv } from '../../ssh/remote-shell.ts';
 
@@ -49,11 +48,6 @@ export function sshArgv(
 }
 
 /**
- * How long to wait for EOF on stderr after ssh has exited. Another process may hold the pipe open.
- */
-const STDERR_GRACE_MS = 200;
-
-/**
  * Spawns a program whose standard streams are sockets to this process.
  *
  * @param extra The program's descriptors from 3 on.
@@ -66,45 +60,4 @@ export async function spawnWithPipes(
 ): Promise<ChildProcessWithoutNullStreams> {
   const child = await startProcess(argv, { env, stdio: ['pipe', 'pipe', 'pipe', ...extra] });
   return child as ChildProcessWithoutNullStreams;
-}
-
-const TAIL_BYTES = 4096;
-
-/**
- * Consumes a stream, and returns a function that gives its last nonblank line so far, for use in
- * error messages.
- */
-export function trackLastLine(stream: Readable): () => string {
-  let tail = Buffer.alloc(0);
-  stream.on('data', (chunk: Buffer) => {
-    tail = Buffer.concat([tail, chunk]).subarray(-TAIL_BYTES);
-  });
-  return () => lastLineOf(tail);
-}
-
-/** Returns the last nonblank line of a program's output, or an empty string. */
-export function lastLineOf(bytes: Buffer): string {
-  const lines = bytes
-    .subarray(-TAIL_BYTES)
-    .toString('utf8')
-    .split(/[\r\n]+/);
-  return lines.findLast((line) => line.trim() !== '')?.trim() ?? '';
-}
-
-/**
- * Resolves with a description of the exit, once the process has exited and its stderr has been
- * read.
- */
-export function waitForExit(child: ChildProcess): Promise<string> {
-  return new Promise((resolve) => {
-    child.once('exit', (status, signal) => {
-      const description =
-        signal === null ? `exited with status ${status}` : `was killed by ${signal}`;
-      const timer = setTimeout(resolve, STDERR_GRACE_MS, description);
-      child.once('close', () => {
-        clearTimeout(timer);
-        resolve(description);
-      });
-    });
-  });
 }

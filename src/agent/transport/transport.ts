@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
+import { trackLastLine, waitForExit } from '../../os/processes/child-exit.ts';
 import { IncompatibleRunnerError } from './login.ts';
 import { explainSshError } from '../../core/text/ssh-errors.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
@@ -12,7 +13,7 @@ import { log } from '../log.ts';
 import { OUTAGE_SILENCE_MS } from './heartbeat.ts';
 import { CLOSE_GRACE_MS, LoginSet } from './login-set.ts';
 import type { TransportRecords } from './orphans.ts';
-import { type SshTarget, spawnWithPipes, trackLastLine, waitForExit } from './ssh.ts';
+import { spawnWithPipes, type SshTarget } from './ssh.ts';
 
 /** A transport whose remote end has responded. */
 export interface Transport extends LoginControls {

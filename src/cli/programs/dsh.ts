@@ -166,9 +166,9 @@ With NODE, dsh copies the project and the active conda environment or virtualenv
     )
     .option(
       '--include <PATH>',
-      `with NODE or --sync, copy PATH although git ignores it; may be repeated, and --sync remembers it
+      `with NODE or --sync, copy PATH although git ignores it; may be repeated, and the project remembers it
 
-With \`--sync\`, PATH stays included in the project's later commands, on every node, until you delete it or run \`dshctl uninclude\`. An untrusted host gets it only after you have named it for that host. It must not lead through a symbolic link.`,
+PATH may be a pattern such as \`'*.pt'\`. It stays included in the project's later commands, on every node, until you run \`dshctl uninclude\`. An untrusted host gets it only after you have named it for that host. It must not lead through a symbolic link.`,
     )
     .option(
       '--name <NAME>',
@@ -217,7 +217,7 @@ function addFileOptions(dsh: Command): void {
       '--sync',
       `copy the project to a remote node, run there, and bring the changes back
 
-Use this option for a node that cannot mount your files, such as a rented container. It needs only git, rsync and the usual GNU tools. What git does not ignore is copied both ways, to a workspace that lasts until \`dshctl clean\` names it. Commands that run one after another leave those files as local runs would have, and a file that one removes moves to a trash. Paths into the project are rewritten in arguments and variables. Programs, other absolute paths and \`localhost\` are the node's. The environment is that of \`--no-mount\`, without the variables that describe your software, such as \`VIRTUAL_ENV\`.`,
+Use this option for a node that cannot mount your files, such as a rented container. It needs only git, rsync and the usual GNU tools. What git does not ignore is copied both ways, to a workspace that lasts until \`dshctl clean\` names it. An ignored file needs a decision, with \`--include\` or \`dshctl uninclude\`. Without \`-H\`, commands stay on the node that has the project's build. Commands that run one after another leave those files as local runs would have, and a file that one removes moves to a trash. Paths into the project are rewritten in arguments and variables. Programs, other absolute paths and \`localhost\` are the node's. The environment is that of \`--no-mount\`, without the variables that describe your software, such as \`VIRTUAL_ENV\`.`,
     )
     .option(
       '--allow <PATH>',

@@ -103,7 +103,7 @@ async function hasQueue(only: readonly string[], launch: Launch): Promise<boolea
 }
 
 /** Returns the names of the cluster's nodes, or undefined without a daemon. */
-async function listNodeNames({ environment }: Launch): Promise<string[] | undefined> {
+export async function listNodeNames({ environment }: Launch): Promise<string[] | undefined> {
   const daemon = await connectOrStartDaemon(fromEnvironmentEntries(environment));
   const nodes = await daemon?.nodes().finally(daemon.close);
   return nodes?.map(({ name }) => name);

@@ -1,4 +1,5 @@
 /** The `stopping` phase: closes or fences the files of a run, and determines the exit status. */
+import { exitStatuses } from '../outcome.ts';
 import type { FinalFrame } from '../wire/frame.ts';
 import type { Loss, Phase, Run, Stopping, Termination } from './command-state.ts';
 import { describeFence, type Fence } from './fence.ts';
@@ -113,7 +114,8 @@ function handleClose(
   if (need) return fence(transition, run, need);
   // A command whose write was lost must not appear to have succeeded.
   const hidesFailure = run.hasFileFailure && isSuccess(frame);
-  return report(transition, run, hidesFailure ? { type: 'exited', status: 1 } : frame);
+  const status = transition.options.files === 'sync' ? exitStatuses.incoherent : 1;
+  return report(transition, run, hidesFailure ? { type: 'exited', status } : frame);
 }
 
 function report(transition: Transition, { placement: { node } }: Run, frame: FinalFrame): Phase {

@@ -64,6 +64,6 @@ function explainUnknownExclusion(
     ? explainUnknownNode(name, nodes)
     : `${name} is no host of -H, and there is no cluster; remove the option`;
   const hint =
-    ' (--exclude takes nodes; to keep a path from being copied, untrack it and make git ignore it)';
+    ' (--exclude takes nodes; to keep a path from being copied, run dshctl uninclude PATH)';
   return `--exclude: ${problem}${copiesProject ? hint : ''}`;
 }

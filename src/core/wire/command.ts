@@ -266,3 +266,13 @@ export function peekArguments(bytes: Uint8Array, bytesMax: number): Uint8Array[]
 export function findVariable(environment: readonly string[], name: string): string | undefined {
   return environment.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1);
 }
+
+/** Converts `NAME=value` entries. */
+export function parseEnvironment(entries: readonly string[]): NodeJS.ProcessEnv {
+  const environment: NodeJS.ProcessEnv = {};
+  for (const entry of entries) {
+    const separator = entry.indexOf('=');
+    environment[entry.slice(0, separator)] = entry.slice(separator + 1);
+  }
+  return environment;
+}

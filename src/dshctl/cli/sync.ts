@@ -30,18 +30,26 @@ export function defineAccept(program: Command): void {
 export function defineUninclude(program: Command): void {
   program
     .command('uninclude')
-    .summary('stop copying a path of dsh --sync --include')
+    .summary("leave a path out of the project's copies")
     .description(
-      "A path of dsh --sync --include stays included in its project's later commands, on every node. Stop including each PATH, and the included paths below it. " +
-        'No file is deleted, locally or on a node. Without arguments, list the included paths of all projects.',
+      'Leave each PATH out of what dsh --sync and --detach=NODE copy, in both directions, even if git tracks it or --include has named it. ' +
+        'The project remembers that, until --include names the path again. No file is moved or deleted, locally or on a node. ' +
+        'Without arguments, list the included paths of all projects.',
     )
-    .argument('[PATH...]', 'an included path')
+    .argument('[PATH...]', "a path, or a pattern such as '*.tmp'")
+    .option(
+      '--ignored',
+      'leave out the undecided ignore rules that now hide files, locally or on a node, with their later matches',
+    )
     .addHelpText(
       'after',
-      formatExamples(['Leave new checkpoints on the node', 'dshctl uninclude checkpoints']),
+      formatExamples(
+        ['Leave new checkpoints on the node', 'dshctl uninclude checkpoints'],
+        ['Leave out all that dsh has asked about', 'dshctl uninclude --ignored'],
+      ),
     )
-    .action(async (paths) => {
+    .action(async (paths, options) => {
       const { uninclude } = await import('../results/uninclude.ts');
-      process.exitCode = uninclude(paths);
+      process.exitCode = uninclude(paths, options);
     });
 }

@@ -1,7 +1,7 @@
 /** Finds the last lines of a task's log, without reading the rest. A log may have a gigabyte. */
 import { readSync, statSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
-import { openFile } from '../../os/streams/descriptor.ts';
+import { openFile } from '../../os/open-file.ts';
 import { getLogDirectory, listLogSegments } from '../../clients/jobs/job-log.ts';
 import type { Task } from '../../core/detached/job.ts';
 import { orUndefined } from '../../core/result.ts';

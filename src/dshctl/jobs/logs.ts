@@ -12,7 +12,7 @@ import { getIdPrefix, type JobId } from './job-id.ts';
 import { findLastLines, listLogFiles, type LogPosition } from './log-tail.ts';
 import { findOwnTasks } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
-import { explainResults, toWaitResult } from './wait.ts';
+import { explainResults, selectStatus, toResults } from './wait.ts';
 
 /**
  * The step by which the interval grows with each poll, so that the end of a short job is noticed
@@ -64,15 +64,15 @@ async function printJobLogs(jobId: JobId, { follow = false, label, lines }: Logs
     return { ...start, id, label: label || tasks.length > 1 ? `${id}: ` : '' };
   });
 
-  const results = [];
+  const finished: JobTask[] = [];
   for (const [at, each] of tasks.entries()) {
-    const latest = await printLog(each, positions[at]!, follow);
-    results.push(prefixJobIds(toWaitResult(latest), prefix));
+    finished.push(await printLog(each, positions[at]!, follow));
   }
   if (!follow) return dshctlStatuses.success;
+  const results = toResults(finished).map((each) => prefixJobIds(each, prefix));
   // Otherwise the log itself explains a failure.
   explainResults(results.filter(({ state }) => state === 'unknown' || state === 'not-started'));
-  return results.find(({ status }) => status !== 0)?.status ?? dshctlStatuses.success;
+  return selectStatus(results);
 }
 
 /**

@@ -26,6 +26,7 @@ import { startSpinner } from '../../cli/progress.ts';
 import { formatJobId, getIdPrefix, type JobId } from './job-id.ts';
 import { findOwnTasks, listOwnJobIds } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
+import { describeUndecidedResults } from './undecided-results.ts';
 
 interface WaitOptions {
   /** How long to wait at most, in milliseconds. */
@@ -50,7 +51,7 @@ const waitResultSchema = v.object({
   ]),
   /** The exit status as a shell reports it, or null if the job has not finished. */
   status: v.nullable(unsigned),
-  /** Why the job has not started, or was lost. */
+  /** Why the job has not started, was lost, or has left results on its node. */
   reason: v.optional(v.string()),
   progress: v.optional(progressSchema),
 });
@@ -72,7 +73,7 @@ export async function runWaitCommand(
   }
 
   const finished = jobs.length > 0 ? [] : await listFinishedJobs(ids.map(formatJobId));
-  const results = listTasks(finished).map(toResultWithProgress);
+  const results = toResults(listTasks(finished));
   for (const id of ids) results.push(...(await waitForJob(id, localNode, deadlineMs, json)));
 
   if (json) {
@@ -85,7 +86,17 @@ export async function runWaitCommand(
   if (results.some(({ status }) => status === null)) return exitStatuses.timeout;
   const awaited = ids.map((id) => (id.node === localNode ? id.job : formatJobId(id)));
   await acknowledge([...finished.map(formatId), ...awaited]);
-  return results.find(({ status }) => status !== 0)?.status ?? 0;
+  return selectStatus(results);
+}
+
+/** Returns the status of the first failed task. Undecided results count only if none has failed. */
+export function selectStatus(results: readonly WaitResult[]): number {
+  const failed = results.filter(({ status }) => status !== 0);
+  return (failed.find((each) => !isUndecided(each)) ?? failed[0])?.status ?? 0;
+}
+
+function isUndecided({ state, status, reason }: WaitResult): boolean {
+  return state === 'exited' && status === exitStatuses.incoherent && reason !== undefined;
 }
 
 /** Returns the finished jobs that `--all` counts besides the awaited ones. */
@@ -169,11 +180,18 @@ async function waitLocal(id: JobId, timeoutMs: number): Promise<readonly WaitRes
     if (!signal?.aborted) throw error;
   }
   if (tasks.length === 0) tasks = await findOwnTasks(id.job);
-  return tasks.map((each) => prefixJobIds(toResultWithProgress(each), getIdPrefix(id)));
+  return toResults(tasks).map((each) => prefixJobIds(each, getIdPrefix(id)));
 }
 
-function toResultWithProgress(each: JobTask): WaitResult {
-  return { ...toWaitResult(each), progress: each.job.progress };
+/** Returns the results of tasks. Undecided results replace a status of 0, as they do for `dsh --sync`. */
+export function toResults(tasks: readonly JobTask[]): WaitResult[] {
+  const reasons = new Map<string, string | undefined>();
+  return tasks.map((each) => {
+    const result = { ...toWaitResult(each), progress: each.job.progress };
+    if (result.status !== 0) return result;
+    const reason = reasons.getOrInsertComputed(formatId(each.job), describeUndecidedResults);
+    return reason ? { ...result, status: exitStatuses.incoherent, reason } : result;
+  });
 }
 
 /** The time that a remote node has, after the timeout, to report a job's state. */
@@ -208,7 +226,9 @@ export function toWaitResult({ job, task }: JobTask): WaitResult {
 
 /** Prints a line to stderr for each task that has not succeeded. */
 export function explainResults(results: readonly WaitResult[]): void {
-  for (const { id, state, status, reason } of results) {
+  const reasons = new Set(results.filter(isUndecided).map(({ reason }) => reason!));
+  for (const reason of reasons) printDiagnostic(reason);
+  for (const { id, state, status, reason } of results.filter((each) => !isUndecided(each))) {
     if (status === null) {
       printDiagnostic(`timed out waiting for ${id}, which is still ${state}`);
     } else if (state === 'unknown') {

@@ -117,7 +117,9 @@ function prepareDirectory(
   const { id, root, results: last } = record;
   const parent = resolve(into ?? findLastParent(record) ?? `${root}/${RESULTS_PARENT_NAME}`);
   if (into === undefined && isWithin(parent, root) && !existsSync(root)) {
-    throw new Error(`the project ${root} is gone; use --into DIR`);
+    throw new Error(
+      `the project ${root} is gone; if you have moved it, run this command there, or else use --into DIR`,
+    );
   }
   let path: string;
   try {

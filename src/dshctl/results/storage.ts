@@ -3,12 +3,17 @@ import { resolve } from 'node:path';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { buildHostScript } from '../../installation/installation.ts';
 import { describeRemoval, isWorkspace, parseStorageName } from '../../installation/node-storage.ts';
-import { listUsedHosts, removeUsedHost } from '../../installation/used-hosts.ts';
+import { listUsedHosts, removeUsedHost, type UsedHost } from '../../installation/used-hosts.ts';
 import { printLines } from '../../cli/output.ts';
+import { findLastRoot, findProject } from '../../project/copy/identity.ts';
+import { findRepository } from '../../project/copy/root.ts';
+import { findRealPath } from '../../project/files/listing.ts';
 import { openFilteredLogin } from '../../ssh/filtered-login.ts';
 import { failureReason, type Host, runOnHost } from '../../ssh/remote-command.ts';
 import { type RemoteShell, splitRemoteShellCommand } from '../../ssh/shell-options.ts';
 import { removeWorkspace, type StorageRemoval } from '../../sync/removal.ts';
+
+type Storage = NonNullable<UsedHost['storage']>;
 
 /** The time limit for a deletion. It is long, because there may be millions of files. */
 const TIMEOUT_MS = 3_600_000;
@@ -64,15 +69,27 @@ async function removeMountedStorage(
   return { hasExisted: /^dsh-deleted$/m.test(result.stdout) };
 }
 
+/** Replaces the local path in `HOST:PATH` with the directory of its storage, if that is unambiguous. */
 function resolveStorageName(argument: string): string {
-  const names = new Set<string>();
-  for (const { destination, storage } of listUsedHosts()) {
+  const matches = listUsedHosts().flatMap(({ destination, storage }) => {
     const prefix = `${destination}:`;
-    if (!storage || !argument.startsWith(prefix)) continue;
-    const path = argument.slice(prefix.length);
-    if (path !== '' && storage.path === resolve(path)) names.add(prefix + storage.directory);
-  }
+    if (!storage || !argument.startsWith(prefix) || argument === prefix) return [];
+    const rank = rankStorage(storage, resolve(argument.slice(prefix.length)));
+    return rank === undefined ? [] : [{ rank, name: prefix + storage.directory }];
+  });
+  const best = Math.min(...matches.map(({ rank }) => rank));
+  const names = new Set(matches.filter(({ rank }) => rank === best).map(({ name }) => name));
   return names.size === 1 ? [...names][0]! : argument;
+}
+
+/** Returns how well a storage fits a local path, from 0 for the best, or undefined if it does not. */
+function rankStorage(storage: Storage, path: string): number | undefined {
+  if (!isWorkspace(storage.directory)) return storage.path === path ? 0 : undefined;
+  const root = findProject(storage.path)?.root;
+  const realPath = findRealPath(path);
+  if (root !== undefined && root === realPath) return 0;
+  if (root !== undefined && root === findRepository(realPath ?? '/')) return 2;
+  return root === undefined && findLastRoot(storage.path) === path ? 1 : undefined;
 }
 
 /** Prints each storage that this machine has used, without contacting any node. */
@@ -80,8 +97,10 @@ export function printKeptStorage(): void {
   const lines = listUsedHosts().flatMap(({ destination, storage }) => {
     if (!storage) return [];
     const { path, directory } = storage;
-    const kind = isWorkspace(directory) ? 'workspace' : 'storage';
-    return `kept the ${kind} for ${path}; ${describeRemoval(destination, directory)}`;
+    const kept = isWorkspace(directory)
+      ? `workspace for ${findLastRoot(path)}`
+      : `storage for ${path}`;
+    return `kept the ${kept}; ${describeRemoval(destination, directory)}`;
   });
   for (const line of new Set(lines.sort())) printLines([cleanText(line, Infinity)]);
 }
@@ -90,7 +109,7 @@ export function printKeptStorage(): void {
 export function printKeptWorkspaces(): void {
   for (const { destination, storage } of listUsedHosts()) {
     if (!storage || !isWorkspace(storage.directory)) continue;
-    const line = `kept the workspace for ${storage.path} in ${destination}:${storage.directory}`;
+    const line = `kept the workspace for ${findLastRoot(storage.path)} in ${destination}:${storage.directory}`;
     printLines([cleanText(line, Infinity)]);
   }
 }

@@ -1,7 +1,7 @@
 /** Starts this host's daemon in a single-user cluster, which needs no root privileges. */
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, realpathSync, statSync } from 'node:fs';
-import { openFile } from '../../os/streams/descriptor.ts';
+import { openFile } from '../../os/open-file.ts';
 import { DAEMON_SOCKET_NAME } from '../../core/names.ts';
 import { runProgram, startProcess } from '../../os/processes/child-process.ts';
 import { startInBackground } from '../../os/processes/daemonize.ts';

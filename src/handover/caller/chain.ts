@@ -2,15 +2,14 @@
  * Implements `--after` for a handover. A job runs in the snapshot of the jobs that it waits for,
  * because their results will be there. The jobs that share a snapshot are called a _chain_.
  */
-import { existsSync } from 'node:fs';
-import { basename, resolve } from 'node:path';
+import { basename } from 'node:path';
 import * as v from 'valibot';
 import { unsigned } from '../../core/schema.ts';
 import { isWithin } from '../../core/text/path.ts';
 import type { Submission } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
+import type { Project } from '../../project/copy/identity.ts';
 import { DIRECTORY_DIGEST, readDigest } from '../../project/files/digest.ts';
-import { findProjectRoot } from '../../project/copy/selection.ts';
 import { selectSendable } from '../../project/copy/tree.ts';
 import { isBytecode } from '../../project/files/names.ts';
 import type { Snapshot } from '../snapshot.ts';
@@ -64,32 +63,26 @@ export async function findChain(
 
 /**
  * Returns a request that selects the files of a chain's snapshot, so that a later job need not
- * repeat `--include` and `--allow`. Throws if the chain belongs to another project.
+ * repeat `--allow`. Throws if the chain belongs to another project.
  */
-export function inheritPaths(request: Request, record: HandoverRecord): Request {
-  if (findProjectRoot() !== record.root) {
+export function inheritPaths(request: Request, project: Project, record: HandoverRecord): Request {
+  if (project.id !== record.projectId) {
     throw new Error(
       `--after: ${record.id} has a snapshot of another project, ${record.root}; submit this job there, or run dshctl wait ${record.id} and omit --after`,
     );
   }
-  return {
-    ...request,
-    includedPaths: [...record.includedPaths.filter(existsSync), ...request.includedPaths],
-    allowedPaths: [...record.allowedPaths, ...request.allowedPaths],
-  };
+  return { ...request, allowedPaths: [...record.allowedPaths, ...request.allowedPaths] };
 }
 
 /**
  * Checks that a chain's snapshot was made from the files that a new one would have.
  *
- * @param request The new job's, with the inherited paths.
  * @param environmentNames The result of `nameEnvironments`.
  * @returns The path on the node of each environment.
  * @throws If the job would silently run with old code or packages.
  */
 export function checkUnchanged(
   record: HandoverRecord,
-  request: Request,
   snapshot: Snapshot,
   environmentNames: readonly string[],
 ): string[] {
@@ -100,24 +93,11 @@ export function checkUnchanged(
   }
 
   const change = describeChange(listSubmitted(record), readContents(snapshot));
-  if (change) {
-    checkIncludedPaths(record, request);
-    refuse(change);
-  }
+  if (change) refuse(change);
   return environmentNames.map(
     (name, index) =>
       record.environments.find((path) => basename(path) === name) ??
       refuse(`the environment ${snapshot.environments[index]!.root} has been changed or activated`),
-  );
-}
-
-/** Throws for a path of `--include` that the chain's first job did not have. */
-function checkIncludedPaths({ id, includedPaths }: HandoverRecord, request: Request): void {
-  const isInherited = (path: string) => includedPaths.some((each) => isWithin(resolve(path), each));
-  const path = request.includedPaths.find((each) => !isInherited(each));
-  if (path === undefined) return;
-  throw new Error(
-    `--after: the job would run in the snapshot of ${id}, which was submitted without --include ${path}; omit that option, or submit the first job again with it`,
   );
 }
 

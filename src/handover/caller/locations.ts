@@ -3,7 +3,7 @@ import { basename, isAbsolute, relative, resolve } from 'node:path';
 import { isWithin } from '../../core/text/path.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { findProgram } from '../../os/processes/program-search.ts';
-import { listOmitted } from '../../project/copy/selection.ts';
+import { listMissing } from '../../project/copy/selection.ts';
 import type { Tree } from '../../project/copy/tree.ts';
 import { isSystemPath } from '../paths.ts';
 import type { Snapshot } from '../snapshot.ts';
@@ -72,13 +72,13 @@ export function contains(tree: Tree, path: string): boolean {
     ({ name, kind }) => isWithin(name, wanted) || (kind === 'link' && isWithin(wanted, name)),
   );
   if (hasEntry || !tree.directories.includes(wanted)) return hasEntry;
-  return !listOmitted(tree).some((name) => isWithin(name, wanted));
+  return !listMissing(tree).some((name) => isWithin(name, wanted));
 }
 
 /** Returns the ignored file or directory that keeps a path out of a tree's copy, or else the path. */
 export function findOmittedAncestor(tree: Tree, path: string): string {
   const wanted = findName(tree, path) ?? path;
-  const omitted = listOmitted(tree).find((name) => isWithin(wanted, name));
+  const omitted = listMissing(tree).find((name) => isWithin(wanted, name));
   return omitted === undefined ? path : resolve(tree.root, omitted);
 }
 

@@ -1,11 +1,10 @@
 /** Provides a job's snapshot on its node: uploads a new one, or joins that of an earlier job. */
-import { resolve } from 'node:path';
-import { formatNames } from '../../core/text/name-list.ts';
 import { isWithin } from '../../core/text/path.ts';
+import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { resolveAllowedPath } from '../../export-policy/path-access.ts';
 import { listDataHomes, recordDataHome } from '../../installation/data-home.ts';
-import { describeOmitted } from '../../project/copy/selection.ts';
+import { checkWords, createMoves } from '../../project/copy/relocation.ts';
 import type { Handover } from '../node/job.ts';
 import { identify } from '../paths.ts';
 import { nameEnvironments, type Snapshot } from '../snapshot.ts';
@@ -31,7 +30,7 @@ export async function createSnapshot(
   snapshot: Snapshot,
 ): Promise<{ job: SnapshotUse; manifest: SnapshotManifest }> {
   const importedRoots = listImportedRoots(snapshot);
-  const { links, searchPath } = await checkReferences(session, request, snapshot);
+  const { links, ...references } = await checkReferences(session, request, snapshot);
   await printNotices(session, request, snapshot);
 
   const allowedPaths = request.allowedPaths.map(resolveAllowedPath);
@@ -49,10 +48,9 @@ export async function createSnapshot(
     directory: project.path,
     links: project.links,
     environments: environmentPaths,
-    includedPaths: request.includedPaths.map((path) => resolve(path)),
     allowedPaths,
   };
-  return { job: { ...use, searchPath }, manifest };
+  return { job: { ...use, ...references }, manifest };
 }
 
 /**
@@ -68,12 +66,18 @@ export async function joinSnapshot(
   record: HandoverRecord,
 ): Promise<SnapshotUse> {
   const names = nameEnvironments(snapshot, [listImportedRoots(snapshot), record.allowedPaths]);
-  const environmentPaths = checkUnchanged(record, request, snapshot, names);
-  const { searchPath } = await checkReferences(session, request, snapshot, { isChained: true });
+  const environmentPaths = checkUnchanged(record, snapshot, names);
+  const { searchPath, softwareNames } = await checkReferences(session, request, snapshot, {
+    isChained: true,
+  });
   await printNotices(session, request, snapshot);
   await session.call('join', record.directory);
   await checkLocation(session, record.directory);
-  return { ...describeUse(request, snapshot, record.directory, environmentPaths), searchPath };
+  return {
+    ...describeUse(request, snapshot, record.directory, environmentPaths),
+    searchPath,
+    softwareNames,
+  };
 }
 
 /** Returns the project's paths if it has editable packages. Throws like `checkImports`. */
@@ -90,10 +94,6 @@ async function printNotices(
 ): Promise<void> {
   const { notify } = session;
   if (!notify) return;
-  const omitted = formatNames(describeOmitted(snapshot.project));
-  if (omitted) {
-    notify(`not copying what git ignores: ${omitted}; to copy a path anyway, add --include PATH`);
-  }
   const unshared = await describeUnsharedPaths(session, request, snapshot);
   if (unshared) notify(unshared);
 }
@@ -143,11 +143,13 @@ function describeUse(
   { project, environments, python }: Snapshot,
   projectPath: string,
   environmentPaths: readonly string[],
-): Omit<SnapshotUse, 'searchPath'> {
+): Omit<SnapshotUse, 'searchPath' | 'softwareNames'> {
   const copies = environments.map((tree, index) => ({ ...tree, path: environmentPaths[index]! }));
   const isCopied = python && environments.some((tree) => isBelow(tree, python.program));
+  const moves = [...createMoves([project.root, project.alias], projectPath), ...listMoves(copies)];
+  checkWords(readCommandText(request.command).argv, moves);
   return {
-    moves: listMoves([{ ...project, path: projectPath }, ...copies]),
+    moves,
     hasEnvironment: environments.length > 0,
     python: isCopied ? python : undefined,
     isNodeOnly: isNodeOnly(request, project.root, projectPath),

@@ -24,7 +24,7 @@ export type SnapshotManifest = Infer<typeof manifestSchema>;
 export type SubmittedFile = SnapshotManifest['submitted'][number];
 
 const manifestSchema = v.object({
-  /** The local project. */
+  /** The local project, where it was last seen. */
   root: v.string(),
   /** The project's copy on the node. */
   directory: v.string(),
@@ -39,8 +39,7 @@ const manifestSchema = v.object({
   commit: v.optional(v.string()),
   /** The copies of the environments on the node. */
   environments: v.array(v.string()),
-  /** The absolute paths of `--include` and `--allow`. */
-  includedPaths: v.array(v.string()),
+  /** The absolute paths of `--allow`. */
   allowedPaths: v.array(v.string()),
 });
 
@@ -53,6 +52,7 @@ const recordSchema = v.object({
   isStandalone: v.optional(v.literal(true)),
   /** What a standalone host's destination has led to. Its volume may move to another machine. */
   identity: v.optional(v.string()),
+  projectId: v.string(),
   ...manifestSchema.entries,
   /** The local directory of the results, and what it has received. Absent before the first fetch. */
   results: v.optional(
@@ -87,13 +87,22 @@ type DeliveryList = v.InferOutput<typeof deliveryListSchema>;
 
 const converted = v.pipe(deliveryListSchema, v.transform(convertDeliveryList));
 
+/** Formats 0 to 2, in which the project's path was its ID. */
+const withoutProjectId = v.pipe(
+  v.omit(recordSchema, ['projectId']),
+  v.transform((record) => ({ ...record, projectId: record.root })),
+);
+
 /** The format of `handovers/ID/record`. */
 export const handoverFormat = defineRecordFormat<HandoverRecord>({
-  format: 2,
+  format: 3,
   schema: recordSchema,
   migrations: {
-    0: v.lazy((stored) => (Object.hasOwn(stored as object, 'fetched') ? converted : recordSchema)),
-    1: recordSchema,
+    0: v.lazy((stored) =>
+      Object.hasOwn(stored as object, 'fetched') ? converted : withoutProjectId,
+    ),
+    1: withoutProjectId,
+    2: withoutProjectId,
   },
   advise: () =>
     "copy the job's results from dsh-snapshots/jobs on the node, and delete its directory there and this file",
@@ -103,10 +112,10 @@ function convertDeliveryList({ fetched, results, ...rest }: DeliveryList): Hando
   const hasRepository = rest.submitted.some(({ name }) => name === '.git');
   return {
     ...rest,
+    projectId: rest.root,
     links: [],
     commit: hasRepository ? '' : undefined,
     environments: [],
-    includedPaths: [],
     allowedPaths: [],
     results: results ?? adoptLastTarget(fetched),
   };

@@ -7,15 +7,18 @@
  *     handovers/LATER_ID      a symbolic link to ID, for a later job of the same chain (`chain.ts`)
  */
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { join, relative } from 'node:path';
 import { reportError } from '../../cli/output.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
 import { orUndefined } from '../../core/result.ts';
+import { isWithin } from '../../core/text/path.ts';
 import type { JobServiceRequest } from '../../core/wire/job-service.ts';
 import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
 import { acquireLock } from '../../os/blocking-calls.ts';
 import { listIfExists, readLink } from '../../os/read-files.ts';
 import { removeKnownEntries } from '../../os/write-files.ts';
+import { findLastRoot } from '../../project/copy/identity.ts';
 import { handoverFormat, type HandoverRecord } from './record-format.ts';
 import type { SessionTarget } from './session.ts';
 
@@ -87,7 +90,16 @@ function checkRecordExists(id: string): void {
 
 /** Reads a job's record without locking it. Throws if it is missing or unreadable. */
 export function readRecord(id: string): HandoverRecord {
-  return handoverFormat.readRequired(`${records}/${id}/record`);
+  return followProject(handoverFormat.readRequired(`${records}/${id}/record`));
+}
+
+/** Points a record's local paths to where its project is now. */
+function followProject(record: HandoverRecord): HandoverRecord {
+  const root = findLastRoot(record.projectId);
+  const { results } = record;
+  if (!results || !isWithin(results.path, record.root)) return { ...record, root };
+  const path = join(root, relative(record.root, results.path));
+  return { ...record, root, results: { ...results, path } };
 }
 
 /**

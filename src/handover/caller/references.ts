@@ -10,6 +10,7 @@ import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { mayHaveStorage } from '../../installation/node-storage.ts';
 import { findProgram, searchPath } from '../../os/processes/program-search.ts';
+import { isSoftwareVariable } from '../../project/copy/variables.ts';
 import { findRealPath } from '../../project/files/listing.ts';
 import type { Tree } from '../../project/copy/tree.ts';
 import type { SearchPath } from '../node/job-environment.ts';
@@ -45,6 +46,7 @@ interface CheckedReferences {
   /** The project's links that work on the node. */
   readonly links: Tree['links'];
   readonly searchPath: SearchPath;
+  readonly softwareNames: readonly string[];
 }
 
 /**
@@ -62,17 +64,15 @@ export async function checkReferences(
   const { project, environments } = snapshot;
   const { code, data } = listCommandPaths(request);
   const linked = listLinkTargets(environments).filter(findRealPath);
-  const paths = [...code, ...data, ...linked, ...searchPath, ...listLinkTargets([project])];
+  const software = listSoftwareVariables();
+  const others = [...searchPath, ...listLinkTargets([project]), ...[...software.values()].flat()];
+  const paths = [...code, ...data, ...linked, ...others];
   const locate = await queryLocations(session, request, snapshot, paths);
 
   const mayBeResult = (path: string): boolean => isChained && isBelow(project, path);
   for (const path of [...code, ...data, ...linked]) {
     if (locate(path) !== 'missing') continue;
-    if (mayBeResult(path)) {
-      session.notify?.(`your ${path} is not in the snapshot; an earlier job must create it`);
-      continue;
-    }
-    const isCode = code.includes(path);
+    if (mayBeResult(path)) continue;
     const launcherFix = path === code[0] ? suggestLauncherOrder(request, session.node) : undefined;
     if (!isBelow(project, path)) {
       const fix = launcherFix ?? suggestReplacement(path, session.node, data.includes(path));
@@ -80,19 +80,40 @@ export async function checkReferences(
         `${path} is outside the project and the active environment, and ${session.node} does not share that path; ${fix}`,
       );
     }
+    // The user has left it out, and an argument may just as well name an output.
+    if (!code.includes(path)) continue;
     // A program in node_modules, for example, needs the rest of that directory.
-    const needed = isCode ? findOmittedAncestor(project, path) : path;
+    const needed = findOmittedAncestor(project, path);
     const fix = launcherFix ?? `if the job needs it, add --include ${needed}`;
-    const problem = `${path} is not in the snapshot; ${fix}`;
-    if (isCode) throw new Error(problem);
-    // An argument may just as well name an output.
-    session.notify?.(problem);
+    throw new Error(`${path} is not in the snapshot; ${fix}`);
   }
 
   const jobPath = planSearchPath(snapshot, locate);
   await checkNodeProgram(session, request, jobPath, mayBeResult);
   await checkSystemProgram(session, request, jobPath, locate);
-  return { links: selectLinks(session, project, locate), searchPath: jobPath };
+  const softwareNames = selectAvailable(software, locate, environments.length > 0);
+  return { links: selectLinks(session, project, locate), searchPath: jobPath, softwareNames };
+}
+
+/** Returns the absolute paths in each of the caller's software variables. */
+function listSoftwareVariables(): Map<string, string[]> {
+  const names = Object.keys(process.env).filter(isSoftwareVariable);
+  return new Map(names.map((name) => [name, splitVariable(name).filter(isAbsolute)]));
+}
+
+/** Returns the names of the software variables that describe what is copied or shared. */
+function selectAvailable(
+  software: ReadonlyMap<string, readonly string[]>,
+  locate: Locator,
+  hasEnvironment: boolean,
+): string[] {
+  const isAvailable = (path: string): boolean => ['copied', 'shared'].includes(locate(path));
+  const describesEnvironment = (name: string): boolean => /^(?:CONDA|VIRTUAL_ENV)_/.test(name);
+  return [...software]
+    .filter(([name, paths]) =>
+      paths.length > 0 ? paths.every(isAvailable) : hasEnvironment && describesEnvironment(name),
+    )
+    .map(([name]) => name);
 }
 
 /** Returns the existing programs and libraries of a command, and the existing files in its arguments. */

@@ -14,7 +14,9 @@ import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { unsigned } from '../../core/schema.ts';
 import type { Launch } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
-import { findProjectRoot } from '../../project/copy/selection.ts';
+import { openProject, type Project } from '../../project/copy/identity.ts';
+import { rememberIncludes } from '../../project/copy/includes.ts';
+import { findProjectRoot } from '../../project/copy/root.ts';
 import { LoginError } from '../../ssh/filtered-login.ts';
 import type { Handover } from '../node/job.ts';
 import { planSnapshot, type Snapshot } from '../snapshot.ts';
@@ -30,7 +32,7 @@ import {
 } from './records.ts';
 import { checkNodeDirectories } from './references.ts';
 import { type HandoverSession, type SessionTarget, withSession } from './session.ts';
-import { resolveTarget, restrictLaunch, type Target } from './target.ts';
+import { findUntrustedIdentity, resolveTarget, restrictLaunch, type Target } from './target.ts';
 import { VirtualenvError } from './upload.ts';
 import { addInactiveVirtualenvs } from './virtualenvs.ts';
 
@@ -39,7 +41,9 @@ interface Preparation {
   readonly request: Request;
   readonly launch: Launch;
   readonly dependency: string;
+  readonly project: Project;
   readonly target: Target;
+  readonly untrustedIdentity: string | undefined;
   /**
    * The snapshot, which is planned during the login. Its errors surface where the result is needed.
    */
@@ -59,9 +63,10 @@ export async function handOver(
 ): Promise<void> {
   validateRequest(given);
   checkNodeDirectories(given);
-  // This refuses the home directory before the login.
-  findProjectRoot();
+  const project = openProject(findProjectRoot());
   const target = await resolveTarget(name, given);
+  const untrustedIdentity = await findUntrustedIdentity(target);
+  const { filter } = rememberIncludes(project, given.includedPaths, untrustedIdentity);
   const { host, isStandalone } = target.session;
   const request = isStandalone ? withoutCluster(given) : given;
   const dependency = await resolveAfter(
@@ -77,10 +82,10 @@ export async function handOver(
       "--localhost does not reach this machine from a handed-over job; to reach a port of the job's node from here, use ssh -L",
     );
   }
-  const planning = planSnapshot(request);
+  const planning = planSnapshot(request, filter);
   void Promise.allSettled([planning, followRecordedJobs().then(startJobService)]);
 
-  const preparation = { request, launch, dependency, target, planning };
+  const preparation = { request, launch, dependency, project, target, untrustedIdentity, planning };
   const attempt = (skipReason?: string): Promise<void> =>
     withSession(target.session, notify, (session) => submit(session, preparation, skipReason));
   try {
@@ -117,11 +122,16 @@ async function submit(
   preparation: Preparation,
   skipReason: string | undefined,
 ): Promise<void> {
-  const { request, dependency, planning } = preparation;
+  const { request, dependency, project, untrustedIdentity, planning } = preparation;
   const { session: target, probe } = preparation.target;
   const { node } = session;
   const required = await planning;
-  const launch = await restrictLaunch(preparation.launch, preparation.target, session.notify);
+  const launch = await restrictLaunch(
+    preparation.launch,
+    target,
+    untrustedIdentity,
+    session.notify,
+  );
   const architecture = await session.call('begin', probe ?? null);
   const mismatch = architecture === machine() ? undefined : `${node} has another architecture`;
   if (mismatch && required.environments.length > 0) {
@@ -135,14 +145,15 @@ async function submit(
   const firstId = await findChain(session, submission);
   if (firstId === undefined) {
     const { job, manifest } = await createSnapshot(session, request, await complete(required));
-    const record = (id: string): void => writeRecord({ id, ...target, ...manifest });
+    const record = (id: string): void =>
+      writeRecord({ id, ...target, projectId: project.id, ...manifest });
     return startJob(session, target, { ...job, submission, launch }, record);
   }
 
   // The lock keeps `dshctl clean` from deleting the snapshot meanwhile.
   await withRecord(firstId, async (record) => {
-    const inherited = inheritPaths(request, record);
-    const snapshot = await complete(await planSnapshot(inherited));
+    const inherited = inheritPaths(request, project, record);
+    const snapshot = await complete(await planSnapshot(inherited, required.filter));
     const job = await joinSnapshot(session, inherited, snapshot, record);
     await startJob(session, target, { ...job, submission, launch }, (id) =>
       addToChain(firstId, id),

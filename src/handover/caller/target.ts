@@ -84,23 +84,29 @@ function toHostName(destination: string): string {
   return destination.replaceAll(/^ssh:\/\/|[[\]]|\/$/g, '').replaceAll(/[^\p{L}\p{N}_.@-]/gu, '-');
 }
 
+/** Returns the identity of a target's host, unless it is trusted. */
+export async function findUntrustedIdentity(target: Target): Promise<string | undefined> {
+  const { membership, session } = target;
+  if (membership === 'live') return undefined;
+  const { destination } = session.host;
+  const identity = session.identity ?? (await identify(destination, session.remoteShell));
+  const isOwn = await isTrusted({ destination, identity, membership }, process.env);
+  return isOwn ? undefined : identity;
+}
+
 /** Returns a job's launch without what its host must not get. */
 export async function restrictLaunch(
   launch: Launch,
-  { session: { host, remoteShell, isStandalone }, membership }: Target,
+  { host, isStandalone }: SessionTarget,
+  untrustedIdentity: string | undefined,
   notify: HandoverSession['notify'],
 ): Promise<Launch> {
-  if (membership === 'live') return launch;
-  const { destination } = host;
   const environment = launch.environment.filter(
     (entry) => !(isStandalone && CLUSTER_VARIABLE.test(entry)),
   );
-  const identity = await identify(destination, remoteShell);
-  if (await isTrusted({ destination, identity, membership }, process.env)) {
-    return { ...launch, environment };
-  }
+  if (untrustedIdentity === undefined) return { ...launch, environment };
 
-  const notice = notify && (await reportWithheld(identity, listWithheld(environment)));
+  const notice = notify && (await reportWithheld(untrustedIdentity, listWithheld(environment)));
   if (notice) notify(`${host.name}: ${notice}`);
   const filter = createCredentialFilter(environment);
   return { ...launch, environment: environment.flatMap((entry) => filter(entry) ?? []) };

@@ -7,10 +7,10 @@ import { isWithin } from '../../core/text/path.ts';
 import { readCommandText } from '../../core/wire/command.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { searchPath } from '../../os/processes/program-search.ts';
+import { type Moves, relocatePath, toAlternatives } from '../../project/copy/relocation.ts';
+import { isHostVariable, isSoftwareVariable } from '../../project/copy/variables.ts';
 import { findRealPath } from '../../project/files/listing.ts';
-import { type Moves, relocatePath, toAlternatives } from '../node/relocation.ts';
 import type { Snapshot } from '../snapshot.ts';
-import { isNodeVariable } from '../variables.ts';
 import { isBelow, listNodeDirectories } from './locations.ts';
 import { OPTION_NAME } from './references.ts';
 import type { HandoverSession } from './session.ts';
@@ -73,7 +73,7 @@ function listHomePaths(request: Request, moves: Moves): string[] {
 
 function isJobVariable(name: string): boolean {
   const isTool = TOOL_NAMES.includes(name) || TOOL_PREFIXES.some((each) => name.startsWith(each));
-  return !isTool && !isNodeVariable(`${name}=`);
+  return !isTool && !isHostVariable(`${name}=`) && !isSoftwareVariable(name);
 }
 
 function findHomePaths(text: string): string[] {

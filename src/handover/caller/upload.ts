@@ -6,14 +6,18 @@ import { join } from 'node:path';
 import { formatSize } from '../../core/text/quantity.ts';
 import type { AccessCheck } from '../../export-policy/path-access.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
+import type { Moves } from '../../project/copy/relocation.ts';
 import { hashValue, readDigest } from '../../project/files/digest.ts';
 import { type Entry, sumSizes, toStoredEntry } from '../../project/files/entry.ts';
 import { listTree } from '../../project/files/listing.ts';
 import { InterruptedError, sendFiles } from '../../project/files/rsync.ts';
-import { readSizeLimitBytes, sumTreeSizes } from '../../project/copy/size-limit.ts';
+import {
+  readSizeLimitBytes,
+  sumTreeSizes,
+  withoutIncluded,
+} from '../../project/copy/size-limit.ts';
 import { selectSendable, type Tree } from '../../project/copy/tree.ts';
 import { logIfHandoverBug } from '../error-log.ts';
-import type { Moves } from '../node/relocation.ts';
 import type { Copy } from '../node/store.ts';
 import { buildRepository } from '../repository.ts';
 import { listEnvironment, NOT_IN_ENVIRONMENT, type Snapshot } from '../snapshot.ts';
@@ -45,7 +49,9 @@ export async function uploadProject(
   const remoteDigests = new Map(received.map(({ name, digest }) => [name, digest]));
   for (const [name, digest] of digests) {
     if (remoteDigests.get(name) === digest) continue;
-    throw new Error(`${name} has changed during the transfer; submit again, or make git ignore it`);
+    throw new Error(
+      `${name} has changed during the transfer; submit again, or leave it out with dshctl uninclude PATH`,
+    );
   }
   const submitted = received.map(({ name, version }) => ({
     name,
@@ -66,9 +72,10 @@ function listCopyOptions({ basis }: Upload): string[] {
 async function uploadRepository(
   session: HandoverSession,
   upload: Upload,
-  { project, environments, policy }: Snapshot,
+  { project, filter, environments, policy }: Snapshot,
 ): Promise<string | undefined> {
-  const bytesMax = readSizeLimitBytes() - sumTreeSizes([project, ...environments]);
+  const bytesMax =
+    readSizeLimitBytes() - sumTreeSizes([withoutIncluded(project, filter), ...environments]);
   let root: string;
   let commit: string;
   try {

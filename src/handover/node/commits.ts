@@ -14,7 +14,7 @@ interface Commit {
 
 const SUBMITTED_OBJECT = /^(?:info|pack|pack\/pack-snapshot\.\w+)$/;
 
-/** Finds the commits other than `submitted`, even those that no branch or reflog leads to. */
+/** Finds the commits other than `submitted` and its history, even those that no branch or reflog leads to. */
 export function findCommits(snapshot: string, submitted: string): NewCommits {
   const objects = `${snapshot}/.git/objects`;
   try {
@@ -34,9 +34,10 @@ function listTips(snapshot: string, submitted: string): string[] {
     runGit(snapshot, ['--git-dir=.git', '--no-replace-objects', ...args], { input })
       .split('\n')
       .filter(Boolean);
+  const history = new Set(submitted ? git(['rev-list', submitted]) : []);
   const ids = git(['cat-file', '--batch-all-objects', '--batch-check=%(objecttype) %(objectname)'])
     .flatMap((line) => /^commit (.*)/.exec(line)?.[1] ?? [])
-    .filter((id) => id !== submitted);
+    .filter((id) => !history.has(id));
   if (ids.length === 0) return [];
 
   const commits = git(['rev-list', '--no-walk', '--stdin', '--format=%H %P:%s'], ids.join('\n'))

@@ -9,10 +9,10 @@ import { installationPrefix, installationRoot } from '../../installation/install
 import { startProcess } from '../../os/processes/child-process.ts';
 import { fromBytes, toEnvironmentEntries } from '../../os/processes/process-attributes.ts';
 import { randomName } from '../../os/random-name.ts';
+import { type Moves, relocate, relocatePath } from '../../project/copy/relocation.ts';
+import { isHostVariable, isSoftwareVariable } from '../../project/copy/variables.ts';
 import { readLoginEnvironment } from '../../ssh/login-environment.ts';
 import { LAUNCHERS } from '../python.ts';
-import { isNodeVariable } from '../variables.ts';
-import { type Moves, relocate, relocatePath } from './relocation.ts';
 
 /** The caller's PATH. The login's PATH goes between the two parts. */
 export interface SearchPath {
@@ -30,6 +30,8 @@ export interface SearchPath {
 /** The caller's part of a job's environment. */
 export interface CallerEnvironment {
   readonly variables: readonly string[];
+  /** The software variables that the job gets, because it also gets what they describe. */
+  readonly softwareNames: readonly string[];
   readonly searchPath: SearchPath;
   readonly moves: Moves;
   /** Whether the snapshot has a conda environment or a virtualenv. */
@@ -53,6 +55,8 @@ const LIBRARY_VARIABLE = /^(?:PYTHON\w*|CONDA_\w*|VIRTUAL_ENV\w*|LD_LIBRARY_PATH
  * snapshot's repository with one of this node's.
  */
 const REPOSITORY_VARIABLE = /^GIT_(?:DIR|WORK_TREE)=/;
+/** The pattern of dsh's own variables that describe one node. */
+const NODE_VARIABLE = /^DSH_(?:JOB_STORE|HOLDS_CPUS)=/;
 const DSH_PROGRAM = /^dsh(?:ctl|d|exec|-\w+)?$/;
 const PLACEHOLDER_SCRIPT = `#!/bin/sh
 name=\${0##*/} fix="install it in the project or the active environment, or use the node's with --node-system"
@@ -88,7 +92,7 @@ export function buildEnvironment(
   login: NodeEnvironment,
   excluded: string,
 ): string[] {
-  const { variables, moves, hasEnvironment } = caller;
+  const { variables, softwareNames, moves, hasEnvironment } = caller;
   const overrides = {
     PATH: createSearchPath(snapshot, caller, login),
     DSH_SNAPSHOT: snapshot,
@@ -99,6 +103,8 @@ export function buildEnvironment(
     // would reinstall the project, because it has moved.
     ...(hasEnvironment && { PYTHONNOUSERSITE: '1', UV_NO_SYNC: '1' }),
   };
+  const isNodeVariable = (entry: string): boolean =>
+    isHostVariable(entry) || NODE_VARIABLE.test(entry);
   const own = toEnvironmentEntries(process.env).filter(isNodeVariable);
   return mergeVariables([
     ...own,
@@ -106,8 +112,10 @@ export function buildEnvironment(
       .filter((entry) => !REPOSITORY_VARIABLE.test(entry))
       .filter((entry) => !(hasEnvironment && LIBRARY_VARIABLE.test(entry))),
     ...variables
+      .map((entry) => entry.replace(HIDDEN_PREFIX, ''))
       .filter((entry) => !isNodeVariable(entry))
-      .map((entry) => relocate(entry.replace(HIDDEN_PREFIX, ''), moves)),
+      .filter((entry) => !isSoftwareVariable(entry) || softwareNames.includes(entry.split('=')[0]!))
+      .map((entry) => relocate(entry, moves)),
     ...toEnvironmentEntries(overrides),
   ]);
 }

@@ -11,6 +11,7 @@ import {
   readAttributes,
   toByteString,
 } from '../../os/processes/process-attributes.ts';
+import { type Moves, relocate, relocatePath } from '../../project/copy/relocation.ts';
 import { inspectPython, type Python } from '../python.ts';
 import {
   buildEnvironment,
@@ -18,7 +19,6 @@ import {
   type NodeEnvironment,
 } from './job-environment.ts';
 import type { Reachability } from './reachability.ts';
-import { type Moves, relocate, relocatePath } from './relocation.ts';
 
 /** A job with the caller's paths. */
 export interface Handover extends Omit<CallerEnvironment, 'variables'> {

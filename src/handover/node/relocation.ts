@@ -1,15 +1,12 @@
 /**
- * Rewrites the caller's paths to those of their copies. For environments, this does what conda-pack
- * does. That tool rejects editable packages and virtualenvs, and its archives defeat rsync.
+ * Rewrites the caller's paths in a copied environment, as conda-pack does. That tool rejects
+ * editable packages and virtualenvs, and its archives defeat rsync.
  */
 import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { runProcessSync } from '../../os/processes/child-process.ts';
-import { fromBytes, toByteString } from '../../os/processes/process-attributes.ts';
+import { type Moves, relocate, relocatePath } from '../../project/copy/relocation.ts';
 import type { Tree } from '../../project/copy/tree.ts';
-
-/** The mappings from the caller's directories to their copies. */
-export type Moves = readonly (readonly [from: string, to: string])[];
 
 /** The changes to make in an uploaded environment. */
 export interface Relocation {
@@ -28,34 +25,6 @@ const PLACEHOLDER_BYTES = 255;
  * must find their snapshot at run time.
  */
 const SNAPSHOT_EXPRESSION = '__import__("os").environ["DSH_SNAPSHOT"]';
-/** The start of a URL on another machine, whose host and path are no local paths. */
-const REMOTE_URL = String.raw`:/|://[\w.:@[\]-]*[\w\]](?:/[\w./-]*)?`;
-/**
- * The pattern for the start of a path. A path may follow an option such as -I, but not the rest of
- * a longer path or of such a URL.
- */
-const PATH_START = String.raw`(?:(?<![\w.]|${REMOTE_URL})|(?<=(?<![\w/])-[A-Z]|file://localhost))`;
-const PATH_END = String.raw`(?![\w.+~@\x80-\xff-])`;
-
-/** Replaces each whole path, in a string that has one character per byte. The longest match wins. */
-export function relocate(bytes: string, moves: Moves): string {
-  const copies = new Map(moves.map(([from, to]) => [toByteString(from), toByteString(to)]));
-  const paths = toAlternatives([...copies.keys()]);
-  // The lookahead keeps the expensive lookbehind away from most of a large file.
-  const pattern = new RegExp(`(?=${paths})${PATH_START}${paths}${PATH_END}`, 'g');
-  return bytes.replaceAll(pattern, (path) => copies.get(path)!);
-}
-
-/** Returns a regular expression that matches any of `paths` literally, and tries the longest first. */
-export function toAlternatives(paths: readonly string[]): string {
-  const longestFirst = paths.toSorted((a, b) => b.length - a.length);
-  return `(?:${longestFirst.map((path) => RegExp.escape(path)).join('|')})`;
-}
-
-/** Replaces each whole path like `relocate`, but in ordinary text. */
-export function relocatePath(path: string, moves: Moves): string {
-  return fromBytes(relocate(toByteString(path), moves));
-}
 
 /** Creates symbolic links below `root`, to the copies of their targets. */
 export function createLinks(root: string, links: Tree['links'], moves: Moves): void {

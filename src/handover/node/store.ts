@@ -35,6 +35,7 @@ import { defineRecordFormat } from '../../installation/record-format.ts';
 import { hasAccess, isWritable, listIfExists } from '../../os/read-files.ts';
 import { describeReason, ignoreMissing } from '../../os/system-error.ts';
 import { removeTree } from '../../os/write-files.ts';
+import { toCopyName } from '../../project/copy/root.ts';
 import { hashValue } from '../../project/files/digest.ts';
 import { createUnreadableEntry, type Entry } from '../../project/files/entry.ts';
 import { isInRepository } from '../../project/files/git.ts';
@@ -114,7 +115,7 @@ export function createSnapshot(
   collectGarbage(store);
   lockFile(store.lock, 'shared', `${store.path}/lock`);
 
-  const project = `project/${basename(root).replaceAll(/[^\w.-]/g, '_')}`;
+  const project = `project/${toCopyName(root)}`;
   const basis = findLatest(store, 'jobs', hashValue(root));
   const job = mkdtempSync(`${store.path}/jobs/${hashValue(root)}-`);
   const copy = `${job}/${project}`;

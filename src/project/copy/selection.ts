@@ -1,22 +1,34 @@
-/** Finds the project, and selects the files to copy. */
+/** Selects the local files of the copied set: what git does not ignore, as the decisions amend it. */
 import { existsSync, readdirSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { dirname, join, relative, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
-import { isWithin } from '../../core/text/path.ts';
 import type { Entry } from '../files/entry.ts';
-import { joinRecords, listGit } from '../files/git.ts';
-import { findRealPath, listTree, readEntry } from '../files/listing.ts';
-import { joinName, listAllAncestors, listAncestors, trimSlash } from '../files/names.ts';
+import { listGit } from '../files/git.ts';
+import { readEntry, walkTree } from '../files/listing.ts';
+import { isInTree, joinName, listAllAncestors, listAncestors, trimSlash } from '../files/names.ts';
+import { createMarkerCheck, isDisposable } from './disposable.ts';
+import { checkIgnore } from './ignored.ts';
+import { readPathStatus } from './includes.ts';
+import type { PathFilter } from './path-filter.ts';
 import { isResultsDirectory } from './results-directory.ts';
+import { isRepository } from './root.ts';
 
 /** The chosen part of a directory. All names are relative to that directory. */
 export interface Selection {
   readonly entries: readonly Entry[];
-  /** The directories to create even if they get no entries: all, down to the top of each ignored one. */
+  /** The directories to create even if they get no entries: all, down to the top of each omitted one. */
   readonly directories: readonly string[];
-  /** The ignored files, and the top of each ignored directory that is not empty. `entries` may add some. */
-  readonly ignored: readonly string[];
+  /**
+   * The files that are ignored or left out, and the top of each such directory that is not empty.
+   * `entries` may add some.
+   */
+  readonly omitted: readonly string[];
+}
+
+/** A project, and the decisions about it. */
+interface Scope {
+  readonly root: string;
+  readonly filter: PathFilter;
 }
 
 interface Child {
@@ -30,78 +42,59 @@ interface Child {
  */
 const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|dsh-snapshots\/\w+\/[\da-f]{12}-[^/]+)(?:\/|$)/;
 
-/**
- * Returns the root of the enclosing git repository, or else the working directory.
- *
- * @throws If that is the home directory or one of its parents, which nobody means to copy.
- */
-export function findProjectRoot(): string {
-  const root = findRepository(process.cwd()) ?? process.cwd();
-  if (root !== '/' && !isWithin(findRealPath(homedir()) ?? homedir(), root)) return root;
-  throw new Error(`dsh would copy all of ${root}; change to a project, or run git init in it`);
-}
-
-function findRepository(path: string): string | undefined {
-  if (path === '/') return undefined;
-  return existsSync(`${path}/.git`) ? path : findRepository(dirname(path));
-}
-
-/** Returns a project's root as $PWD spells it, which may be through a link. */
-export function findAlias(root: string): string {
-  const alias = resolve(process.env['PWD'] ?? '', relative('.', root));
-  return findRealPath(alias) === root ? alias : root;
-}
-
-/** Selects the files that git does not ignore, and those of `--include`, which follows a link. */
-export function selectProject(root: string, includedPaths: readonly string[]): Selection {
-  const included = includedPaths.flatMap((path) => listIncluded(root, path));
-  const selection = selectUnignored(root, '.');
+/** Selects the files that git does not ignore and that are not left out, and the included ones. */
+export function selectProject(root: string, filter: PathFilter): Selection {
+  const scope = { root, filter };
+  const selection = isRepository(root, '.') ? selectUnignored(scope, '.') : selectWithoutGit(scope);
   const byName = new Map<string, Entry>();
-  for (const entry of [...selection.entries, ...included]) {
-    if (!SKIPPED.test(entry.name)) byName.set(trimSlash(entry.name), entry);
+  for (const entry of [...selection.entries, ...listIncluded(scope, selection)]) {
+    if (!SKIPPED.test(entry.name)) byName.set(entry.name, entry);
   }
   return { ...selection, entries: [...byName.values()] };
 }
 
-/** Returns the ignored names that are left out or left empty. */
-export function listOmitted({ entries, ignored }: Selection): string[] {
-  const copied = new Set(entries.map(({ name }) => trimSlash(name)));
-  return ignored.filter((name) => !copied.has(name));
+/** Returns the omitted names that are missing from a copy, or left empty. */
+export function listMissing({ entries, omitted }: Selection): string[] {
+  const copied = new Set(entries.map(({ name }) => name));
+  return omitted.filter((name) => !copied.has(name));
 }
 
-/**
- * Returns the omitted names for a notice. Those that a command is most likely to miss come first,
- * because a long list is cut short: shallow ones, and among those, dot-names and directories.
- */
-export function describeOmitted(selection: Selection): string[] {
-  const directories = new Set(selection.directories);
-  const rank = (name: string): number =>
-    2 * listAncestors(name).length + (name.startsWith('.') || directories.has(name) ? 0 : 1);
-  return listOmitted(selection)
-    .filter((name) => !name.includes('__pycache__'))
-    .sort((one, other) => rank(one) - rank(other))
-    .map((name) => (directories.has(name) ? `${name}/` : name));
-}
+/** Lists the included files among those that git's listing lacks. No link is followed. */
+function listIncluded({ root, filter }: Scope, { omitted }: Selection): Entry[] {
+  const { included } = filter.decisions;
+  if (included.length === 0) return [];
+  const isMarked = createMarkerCheck(root);
+  const isNeeded = (name: string): boolean =>
+    filter.mayInclude(name, (directory) => isDisposable(`${directory}/`, isMarked));
+  const isSkipped = ({ name, kind }: Entry): boolean =>
+    SKIPPED.test(name) || (kind === 'directory' && !filter.mayInclude(name, () => false));
 
-function listIncluded(root: string, path: string): Entry[] {
-  const absolute = [resolve(path), findRealPath(path)].find((each) => each && isWithin(each, root));
-  if (!absolute || !existsSync(path)) {
-    throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);
+  const omittedNames = new Set(omitted);
+  const named = included
+    .map(({ name }) => name)
+    .filter((name) => listAncestors(name).some((each) => omittedNames.has(each)))
+    .filter((name) => readPathStatus(root, name) === 'present');
+  const searched = omitted.filter((name) => filter.isIncluded(name) || isSearched(name));
+
+  /** Returns whether a pattern starts at or above an omitted name, and may match in it. */
+  function isSearched(name: string): boolean {
+    const starts = included.filter((spec) => spec.glob !== undefined && isInTree(name, spec.name));
+    return starts.length > 0 && isNeeded(name);
   }
-  const name = relative(root, absolute) || '.';
-  const isDirectory = existsSync(`${path}/`);
-  // The trailing slash makes the listing follow a link.
-  return listTree(root, isDirectory ? `${name}/` : name, SKIPPED);
+
+  return [...searched, ...named]
+    .flatMap((name) => walkTree(root, name, isSkipped).toArray())
+    .filter(({ name }) => filter.isIncluded(name));
 }
 
 /**
  * Selects the files below `top` that git does not ignore. Each nested repository has its own rules.
  */
-function selectUnignored(root: string, top: string): Selection {
-  if (!existsSync(`${root}/${top}/.git`)) return selectWithoutGit(root);
-
+function selectUnignored(scope: Scope, top: string): Selection {
+  const { root, filter } = scope;
   const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
-  const names = listGit(join(root, top), args).map((name) => trimSlash(joinName(top, name)));
+  const all = listGit(join(root, top), args).map((name) => trimSlash(joinName(top, name)));
+  const names = all.filter((name) => !filter.isLeftOut(name));
   // A tracked file's directory may have been replaced with a file.
   const parents = new Set(
     [...new Set(names.map(dirname))].filter((name) => existsSync(`${root}/${name}/`)),
@@ -109,33 +102,40 @@ function selectUnignored(root: string, top: string): Selection {
   const listed = names.flatMap(
     (name) => (parents.has(dirname(name)) ? readEntry(root, name) : undefined) ?? [],
   );
-  const isRepository = ({ name, kind }: Entry): boolean =>
-    kind === 'directory' && existsSync(`${root}/${name}/.git`);
+  const isNested = ({ name, kind }: Entry): boolean =>
+    kind === 'directory' && isRepository(root, name);
   return mergeSelections([
-    { entries: listed.filter((entry) => !isRepository(entry)), ...walk(root, top, listed) },
-    ...listed.filter(isRepository).map(({ name }) => selectUnignored(root, name)),
+    { entries: listed.filter((entry) => !isNested(entry)), ...walk(scope, top, listed) },
+    ...listed.filter(isNested).map(({ name }) => selectUnignored(scope, name)),
   ]);
 }
 
 /** Selects everything but the results of handed-over jobs, and what the repositories below ignore. */
-function selectWithoutGit(root: string): Selection {
-  const all = listTree(root, '.', SKIPPED);
-  const directories = all
-    .filter(({ name, kind }) => kind === 'directory' && name !== '.')
-    .map(({ name }) => name);
-  const tops = new Set(
-    directories.filter(
-      (name) => isResultsDirectory(root, name) || existsSync(`${root}/${name}/.git`),
-    ),
-  );
-  const isBelowTop = (name: string): boolean => listAncestors(name).some((each) => tops.has(each));
-  const outermost = [...tops].filter((name) => !isBelowTop(name));
-  const ignored = outermost.filter((name) => isResultsDirectory(root, name));
-  const repositories = outermost.filter((name) => !ignored.includes(name));
-  const entries = all.filter(({ name }) => !isBelowTop(name) && !tops.has(name));
+function selectWithoutGit(scope: Scope): Selection {
+  const { root, filter } = scope;
+  const [directories, omitted, repositories]: [string[], string[], string[]] = [[], [], []];
+
+  function isSkipped({ name, kind }: Entry): boolean {
+    if (name === '.') return false;
+    if (SKIPPED.test(name)) return true;
+    const isDirectory = kind === 'directory';
+    if (isDirectory && isResultsDirectory(root, name)) {
+      omitted.push(name);
+    } else if (filter.isLeftOut(name)) {
+      omitted.push(name);
+      if (isDirectory) directories.push(name);
+    } else if (isDirectory && isRepository(root, name)) {
+      repositories.push(name);
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  const entries = walkTree(root, '.', isSkipped).toArray();
   return mergeSelections([
-    { entries, directories: repositories, ignored },
-    ...repositories.map((name) => selectUnignored(root, name)),
+    { entries, directories: [...directories, ...repositories], omitted },
+    ...repositories.map((name) => selectUnignored(scope, name)),
   ]);
 }
 
@@ -143,7 +143,7 @@ function mergeSelections(parts: readonly Selection[]): Selection {
   return {
     entries: parts.flatMap(({ entries }) => entries),
     directories: parts.flatMap(({ directories }) => directories),
-    ignored: parts.flatMap(({ ignored }) => ignored),
+    omitted: parts.flatMap(({ omitted }) => omitted),
   };
 }
 
@@ -151,37 +151,42 @@ function mergeSelections(parts: readonly Selection[]): Selection {
  * Finds what git has not listed, one level at a time. git's own list of ignored names would not do,
  * because it hides the directories below one that has only ignored files.
  */
-function walk(root: string, top: string, listed: readonly Entry[]): Omit<Selection, 'entries'> {
+function walk(
+  { root, filter }: Scope,
+  top: string,
+  listed: readonly Entry[],
+): Omit<Selection, 'entries'> {
   const names = listed.map(({ name }) => name);
   const known = new Set([...names, ...listAllAncestors(names)]);
   const directories: string[] = [];
-  const ignored: string[] = [];
+  const omitted: string[] = [];
   let level = [top];
   while (level.length > 0) {
     const children: Child[] = [];
     for (const child of level.flatMap((name) => listChildren(root, name))) {
       const { name, isDirectory } = child;
       // Unlike other ignored directories, one with results is not even created empty.
-      if (isDirectory && !known.has(name) && isResultsDirectory(root, name)) ignored.push(name);
+      if (isDirectory && !known.has(name) && isResultsDirectory(root, name)) omitted.push(name);
       else children.push(child);
     }
     const subdirectories = children
       .filter(({ isDirectory }) => isDirectory)
       .map(({ name }) => name);
     const unknown = subdirectories.filter((name) => !known.has(name));
-    const ignoredDirectories = findIgnored(root, top, unknown);
+    const closed = new Set([
+      ...checkIgnore(root, top, unknown).keys(),
+      ...unknown.filter((name) => filter.isLeftOut(name)),
+    ]);
     for (const { name, isDirectory } of children) {
       if (isDirectory) directories.push(name);
       const isOmitted = isDirectory
-        ? ignoredDirectories.has(name) && !isEmptyDirectory(`${root}/${name}`)
+        ? closed.has(name) && !isEmptyDirectory(`${root}/${name}`)
         : !known.has(name);
-      if (isOmitted) ignored.push(name);
+      if (isOmitted) omitted.push(name);
     }
-    level = subdirectories.filter(
-      (name) => !ignoredDirectories.has(name) && !existsSync(`${root}/${name}/.git`),
-    );
+    level = subdirectories.filter((name) => !closed.has(name) && !isRepository(root, name));
   }
-  return { directories, ignored };
+  return { directories, omitted };
 }
 
 function listChildren(root: string, directory: string): Child[] {
@@ -189,21 +194,6 @@ function listChildren(root: string, directory: string): Child[] {
   return (children ?? [])
     .map((child) => ({ name: joinName(directory, child.name), isDirectory: child.isDirectory() }))
     .filter(({ name }) => !SKIPPED.test(name));
-}
-
-/**
- * Returns the names that the rules of a repository match, whether or not they exist or are tracked.
- * All are relative to `root`. A trailing slash marks a directory.
- */
-export function findIgnored(root: string, top: string, names: readonly string[]): Set<string> {
-  if (names.length === 0) return new Set();
-  // Without the prefix, git would take a name that starts with a colon for a special pattern.
-  const input = joinRecords(
-    names.map((name) => `./${top === '.' ? name : name.slice(top.length + 1)}`),
-  );
-  const args = ['check-ignore', '-z', '--stdin', '--no-index'];
-  const ignored = listGit(join(root, top), args, { input, mayFindNothing: true });
-  return new Set(ignored.map((name) => join(top, name)));
 }
 
 function isEmptyDirectory(path: string): boolean {

@@ -1,6 +1,7 @@
 /** Keeps a forgotten data set from being copied along with the project. */
 import { formatSize, parseSizeBytes } from '../../core/text/quantity.ts';
 import { sumSizes } from '../files/entry.ts';
+import type { PathFilter } from './path-filter.ts';
 import type { Tree } from './tree.ts';
 
 type SizedTree = Pick<Tree, 'root' | 'entries'>;
@@ -27,8 +28,13 @@ export function checkSizeLimit(
   if (totalBytes <= limitBytes) return;
   const parts = describeLargestParts(project, environments);
   throw new SizeLimitError(
-    `${subject} has ${formatSize(totalBytes)}, but the limit is ${formatSize(limitBytes)}; its largest parts are ${parts}; make git ignore some, or raise DSH_SNAPSHOT_LIMIT`,
+    `${subject} has ${formatSize(totalBytes)}, but the limit is ${formatSize(limitBytes)}; its largest parts are ${parts}; leave some out with dshctl uninclude PATH, or raise DSH_SNAPSHOT_LIMIT`,
   );
+}
+
+/** Returns the part of a project that counts toward the limit. */
+export function withoutIncluded({ root, entries }: SizedTree, filter: PathFilter): SizedTree {
+  return { root, entries: entries.filter(({ name }) => !filter.isIncluded(name)) };
 }
 
 /** Returns the total size of the trees in bytes. */

@@ -18,19 +18,19 @@ export interface Tree extends Selection {
 }
 
 /** Returns the tree of the chosen part of a directory. Throws if that does not exist. */
-export function createTree(alias: string, { entries, directories, ignored }: Selection): Tree {
+export function createTree(alias: string, { entries, directories, omitted }: Selection): Tree {
   const root = realpathSync(alias);
   const all = entries.filter((entry) => entry.kind === 'link');
   const links = all.filter(dependsOnLocation).map(({ name, text }) => {
     const target = findRealPath(`${root}/${name}`) ?? resolve(root, dirname(name), text);
     return [name, target] as const;
   });
-  return { root, alias, entries, directories, ignored, links };
+  return { root, alias, entries, directories, omitted, links };
 }
 
 /** Returns the entries to pass to rsync, and a notice for each file that must be left out. */
 export function selectSendable(
-  { root, entries, directories, links }: Omit<Tree, 'alias' | 'ignored'>,
+  { root, entries, directories, links }: Omit<Tree, 'alias' | 'omitted'>,
   policy: AccessCheck,
 ): { entries: Entry[]; notices: string[] } {
   const linkNames = new Set(links.map(([name]) => name));
@@ -38,10 +38,9 @@ export function selectSendable(
   const notices: string[] = [];
   for (const entry of entries) {
     const notice = explainOmission(root, entry, policy);
-    // For `.` or a trailing slash, rsync would also send the directory's unselected entries.
-    const includesContents = entry.name === '.' || entry.name.endsWith('/');
     if (notice) notices.push(notice);
-    else if (!linkNames.has(entry.name) && !includesContents) sendable.push(entry);
+    // For `.`, rsync would also send the directory's unselected entries.
+    else if (!linkNames.has(entry.name) && entry.name !== '.') sendable.push(entry);
   }
   return { entries: sendable, notices };
 }

@@ -1,10 +1,11 @@
+/** Tells which of the caller's environment variables stay behind when a command runs in a copy. */
+import { isSessionVariable } from '../../core/session-variables.ts';
+
 /**
- * The environment variables that describe the caller's software. A command of `dsh --sync` runs the
- * node's programs, so it gets the node's values of these.
- *
- * As in `session-variables.ts`, the names are exact. dsh(1) lists them too.
+ * The variables that describe the caller's software. As in `core/session-variables.ts`, the names
+ * are exact. dsh(1) lists them too.
  */
-export const softwareVariables: readonly string[] = [
+const softwareVariables: readonly string[] = [
   // Python
   'VIRTUAL_ENV',
   'VIRTUAL_ENV_PROMPT',
@@ -39,3 +40,21 @@ export const softwareVariables: readonly string[] = [
   'MODULEPATH',
   'LOADEDMODULES',
 ];
+
+/** Matches the variables that describe an account on one host, as the session variables do. */
+const ACCOUNT_VARIABLE =
+  /^(?:HOME|USER|LOGNAME|SHELL|TMPDIR|XDG_(?:CACHE|CONFIG|DATA|STATE)_HOME)=/;
+
+/** Matches a variable such as `https_proxy` or `GOPROXY` that names a port of the caller's machine. */
+const LOOPBACK_PROXY =
+  /^\w*(?<!no_?)proxy=(?:[\w+]+:\/\/)?(?:[^/]*@)?(?:localhost|127(?:\.\d+){1,3}|0\.0\.0\.0|\[::1?\])(?:[:/]|$)/i;
+
+/** Returns whether a `NAME=value` entry is valid only on the caller's machine. */
+export function isHostVariable(entry: string): boolean {
+  return isSessionVariable(entry) || ACCOUNT_VARIABLE.test(entry) || LOOPBACK_PROXY.test(entry);
+}
+
+/** Returns whether an entry describes the caller's software. It stays behind, as that software does. */
+export function isSoftwareVariable(entry: string): boolean {
+  return softwareVariables.includes(entry.split('=', 1)[0]!);
+}

@@ -19,6 +19,8 @@ export interface CommonState {
   readonly digest: string;
   readonly localVersion?: string | undefined;
   readonly remoteVersion?: string | undefined;
+  /** A directory's modification time on each side, when they were last in order. */
+  readonly times?: readonly [localMs: number, remoteMs: number] | undefined;
 }
 
 /** A remote change that has been reported to the user instead of being installed. */
@@ -75,6 +77,7 @@ export const storedBaseSchema: v.GenericSchema<unknown, StoredBase> = v.object({
     digest: v.string(),
     localVersion: optionalText,
     remoteVersion: optionalText,
+    times: v.optional(v.tuple([v.number(), v.number()])),
   }),
   rejected: listByName({
     remoteVersion: optionalText,
@@ -133,6 +136,12 @@ export function updateBase(base: Base, updates: readonly BaseUpdate[]): Base {
     }
   }
   return { common, rejected, pending };
+}
+
+/** Returns the update that records a directory on both sides. */
+export function agreeOnDirectory(name: string, times?: CommonState['times']): BaseUpdate {
+  const state = { digest: DIRECTORY_DIGEST, localVersion: '', remoteVersion: '', times };
+  return { type: 'agree', name, state };
 }
 
 /** Returns the updates that forget some names. */

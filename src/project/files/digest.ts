@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { constants, fstatSync, readSync } from 'node:fs';
 import { orUndefined } from '../../core/result.ts';
-import { openFile } from '../../os/streams/descriptor.ts';
+import { openFile } from '../../os/open-file.ts';
 import { ignoreMissing } from '../../os/system-error.ts';
 import type { Entry } from './entry.ts';
 import { readEntry } from './listing.ts';

@@ -28,6 +28,9 @@ export interface FileEntry extends EntryBase, FileAttributes {
 /** A directory. Its version is always empty. */
 export interface DirectoryEntry extends EntryBase {
   readonly kind: 'directory';
+  /** The modification time, as in `FileEntry`. A stored entry has lost it. */
+  readonly mtimeMs?: number | undefined;
+  readonly exactMtime?: string;
 }
 
 /** A symbolic link. */
@@ -63,8 +66,8 @@ export const storedEntrySchema = v.object({
 const TIME_RESOLUTION_MS_MAX = 2000;
 
 /** Returns the entry of a directory. */
-export function createDirectoryEntry(name: string): DirectoryEntry {
-  return { name, kind: 'directory', size: 0, version: '' };
+export function createDirectoryEntry(name: string, mtimeMs?: number): DirectoryEntry {
+  return { name, kind: 'directory', size: 0, version: '', mtimeMs };
 }
 
 /** Returns the entry of a symbolic link. */
@@ -107,7 +110,8 @@ export function parseFileVersion(lister: Lister, version: string): FileAttribute
   return { mtimeMs, ctimeMs, exactMtime: mtime, mode: Number.parseInt(mode, 8) };
 }
 
-function parseTimeMs(lister: Lister, text: string): number {
+/** Parses a time as a lister prints it. */
+export function parseTimeMs(lister: Lister, text: string): number {
   const timeMs = lister === 'find' ? Number(text) * 1000 : Number(text);
   return Math.abs(timeMs) < Number.MAX_SAFE_INTEGER / 1000 ? timeMs : 0;
 }

@@ -1,6 +1,6 @@
 /** Compares the contents of files that may be too large for memory. */
 import { readSync } from 'node:fs';
-import { openFile } from '../../os/streams/descriptor.ts';
+import { openFile } from '../../os/open-file.ts';
 
 const CHUNK_BYTES = 1 << 20;
 

@@ -1,6 +1,6 @@
 /** Lists local files. */
 import { lstatSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
 import { ignoreMissing } from '../../os/system-error.ts';
 import {
@@ -9,20 +9,32 @@ import {
   createUnreadableEntry,
   type Entry,
 } from './entry.ts';
-import { listAncestors } from './names.ts';
+import { joinName, listAncestors } from './names.ts';
 
 /** Returns `name` and everything below it, except the contents of `.git` and what matches `skipped`. */
 export function listTree(root: string, name: string, skipped?: RegExp): Entry[] {
-  const entry = skipped?.test(name) ? undefined : readEntry(root, name);
-  if (!entry) return [];
-  if (entry.kind !== 'directory' || basename(name) === '.git') return [entry];
+  return walkTree(root, name, (entry) => skipped?.test(entry.name) ?? false).toArray();
+}
 
-  try {
-    const children = orUndefined(() => readdirSync(`${root}/${name}`), ignoreMissing) ?? [];
-    return [entry, ...children.flatMap((child) => listTree(root, join(name, child), skipped))];
-  } catch {
-    return [createUnreadableEntry(name)];
-  }
+/** Yields `name` and everything below it, except the contents of `.git` and the skipped trees. */
+export function* walkTree(
+  root: string,
+  name: string,
+  isSkipped: (entry: Entry) => boolean,
+): Generator<Entry, undefined> {
+  const entry = readEntry(root, name);
+  if (!entry || isSkipped(entry)) return;
+  const children = entry.kind === 'directory' ? readChildren(root, name) : [];
+  yield children ? entry : createUnreadableEntry(name);
+  for (const child of children ?? []) yield* walkTree(root, joinName(name, child), isSkipped);
+}
+
+/** Returns the base names in a directory, or undefined if they or their attributes cannot be read. */
+function readChildren(root: string, name: string): string[] | undefined {
+  if (basename(name) === '.git') return [];
+  return orUndefined(
+    () => orUndefined(() => readdirSync(`${root}/${name}/.`), ignoreMissing) ?? [],
+  );
 }
 
 /** Describes a file without following a final link. Returns undefined if it does not exist. */
@@ -32,7 +44,7 @@ export function readEntry(root: string, name: string): Entry | undefined {
   // A name that is not UTF-8 has been decoded lossily, so its file only seems to be missing.
   if (!stats) return name.includes('\ufffd') ? createUnreadableEntry(name) : undefined;
   if (stats.isSymbolicLink()) return createLinkEntry(name, readlinkSync(path));
-  if (stats.isDirectory()) return createDirectoryEntry(name);
+  if (stats.isDirectory()) return createDirectoryEntry(name, stats.mtimeMs);
   if (!stats.isFile()) return { ...createUnreadableEntry(name), isSpecial: true };
   const { size, mtimeMs, ctimeMs } = stats;
   // A template would keep its parts, which take several times as much memory.

@@ -1,5 +1,6 @@
 /** Works with the names of a tree's files, which are relative to its root. */
 import { dirname } from 'node:path';
+import { isWithin } from '../../core/text/path.ts';
 
 /**
  * The limit on the total length of the names in `listAllAncestors`. It suffices for about half a
@@ -19,6 +20,11 @@ export function listAncestors(name: string): string[] {
     ancestors.push(name.slice(0, end));
   }
   return ancestors;
+}
+
+/** Returns whether a name is `top`, or lies below it. `.` is the top of every name. */
+export function isInTree(name: string, top: string): boolean {
+  return top === '.' || isWithin(name, top);
 }
 
 /** Returns whether a name or one of its ancestors is among `tops`. */
@@ -41,7 +47,9 @@ export function listAllAncestors(names: Iterable<string>): Set<string> {
       characterCount += end;
     }
     if (characterCount > ANCESTOR_CHARACTERS_MAX) {
-      throw new Error('there are too many directories to copy; make git ignore some');
+      throw new Error(
+        'there are too many directories to copy; leave some out with dshctl uninclude PATH',
+      );
     }
   }
   return ancestors;

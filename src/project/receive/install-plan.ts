@@ -54,6 +54,11 @@ export type InstallStep = { readonly entry: Entry } & (
    */
   | { readonly action: 'touch'; readonly digest: string; readonly timeNs?: bigint }
   /**
+   * A directory that gets a time once its contents are installed. Without `remoteMs`, that is its
+   * previous time.
+   */
+  | { readonly action: 'retime'; readonly timeNs: bigint; readonly remoteMs?: number | undefined }
+  /**
    * A result whose contents are unknown. Either they can be installed, or they can at best match.
    */
   | { readonly action: 'download' | 'compare' }

@@ -1,9 +1,10 @@
 /** Changes a target as `install-plan.ts` has decided. */
 import { lstatSync, mkdirSync, renameSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
+import { orUndefined } from '../../core/result.ts';
 import { setModificationTime } from '../../os/blocking-calls.ts';
 import { describeError } from '../../os/system-error.ts';
 import { removeTree } from '../../os/write-files.ts';
-import type { BaseUpdate } from '../files/base.ts';
+import { agreeOnDirectory, type BaseUpdate } from '../files/base.ts';
 import { readDigest } from '../files/digest.ts';
 import { type Entry, getStableVersion } from '../files/entry.ts';
 import { isBytecode } from '../files/names.ts';
@@ -13,7 +14,7 @@ import {
   type Listings,
   listRequiredDirectories,
 } from './install-plan.ts';
-import { readEntry } from '../files/listing.ts';
+import { readEntry, readReachableEntry } from '../files/listing.ts';
 import type { Listing } from '../files/reconcile.ts';
 import type { Staging } from './staging.ts';
 import { moveToTrash } from '../files/trash.ts';
@@ -65,6 +66,7 @@ export function performSteps(
 
 function performStep(installation: Installation, step: InstallStep): BaseUpdate | undefined {
   const { name, version: remoteVersion } = step.entry;
+  if (step.action === 'retime') return retime(installation, step);
   if (step.action === 'remove') remove(installation, step.entry);
   if (step.action === 'remove' || step.action === 'keep') return { type: 'forget', name };
   if (step.action !== 'install' && step.action !== 'touch') return undefined;
@@ -114,6 +116,18 @@ function touch(
   checkAsListed(target, local, name);
   setModificationTime(path, timeNs);
   return getStableVersion(readEntry(target, name)!);
+}
+
+/** Gives a directory its time, if it is still there. Returns the update that records a new one. */
+function retime(
+  { staging: { target } }: Installation,
+  { entry: { name }, timeNs, remoteMs }: Step<'retime'>,
+): BaseUpdate | undefined {
+  if (readReachableEntry(target, name)?.kind !== 'directory') return undefined;
+  // Only its owner may set the time of a shared directory, which must not keep results out of it.
+  orUndefined(() => setModificationTime(`${target}/${name}`, timeNs));
+  if (remoteMs === undefined) return undefined;
+  return agreeOnDirectory(name, [lstatSync(`${target}/${name}`).mtimeMs, remoteMs]);
 }
 
 /**

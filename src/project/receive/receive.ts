@@ -70,7 +70,7 @@ export async function receiveResults(
   const { steps, updates } = planInstallation(listings);
   const conflicts = steps.filter(isConflict);
   if (conflicts.length > 0) return { steps: conflicts };
-  if (steps.length === 0) {
+  if (steps.length === 0 && !target.addsSteps) {
     state.save(updateBase(state.base, updates));
     return { steps };
   }

@@ -25,6 +25,8 @@ export interface Target {
     listings: Listings,
     staging: Staging,
   ): readonly InstallStep[];
+  /** Whether `adjustSteps` adds steps even if none are planned. */
+  readonly addsSteps?: boolean;
 }
 
 /** A listing that is being read. */

@@ -3,7 +3,6 @@ import type { AccessCheck } from '../../export-policy/path-access.ts';
 import type { Base } from '../../project/files/base.ts';
 import type { Listing } from '../../project/files/reconcile.ts';
 import type { FileSet } from './file-set.ts';
-import type { Include, LateEdit } from '../state/project-record.ts';
 import type { Reporter } from '../protocol.ts';
 import type { SyncRecord } from '../state/record.ts';
 import type { RemoteListing } from '../node/remote-listing.ts';
@@ -21,9 +20,7 @@ export interface Comparison<Local extends FileSet = FileSet> extends CommandCont
 export interface CommandContext {
   /** Whether other commands are running in the workspace. */
   readonly isShared: boolean;
-  /** The project's included paths, and those that this command has named. */
-  readonly includes: readonly Include[];
-  readonly givenNames: readonly string[];
+  readonly projectId: string;
   readonly policy: AccessCheck;
   /** The `DEVICE INODE` of each file that dsh's own output goes to. */
   readonly outputFiles: readonly string[];
@@ -37,10 +34,9 @@ export interface UploadSides {
   readonly local: Pick<Listing, 'entries' | 'digests'>;
   /** The names of the copied set that the project lacks, and that the workspace may still have. */
   readonly absentNames: readonly string[];
-  /** The paths that are included, or have ever been. */
-  readonly includedNames: readonly string[];
-  readonly lateEdits: readonly LateEdit[];
-  readonly remote: Omit<RemoteListing, 'ignoredNames'>;
+  /** The absent names that are included or ignored, so that git cannot restore them. */
+  readonly preciousNames: ReadonlySet<string>;
+  readonly remote: Pick<RemoteListing, 'entries' | 'prunedNames' | 'openNames'>;
   /** Whether other commands are running. Their changes then stay, unless the user has edited the file. */
   readonly isShared: boolean;
 }

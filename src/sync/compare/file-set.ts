@@ -1,14 +1,18 @@
-/** Decides which files are copied, in either direction: what git does not ignore, and `--include`. */
-import { existsSync } from 'node:fs';
+/** Decides which files are copied, in either direction: what git does not ignore, as the decisions amend it. */
 import { dirname, join } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
+import { type Project, readDecisions } from '../../project/copy/identity.ts';
+import { findIgnoreRules } from '../../project/copy/ignored.ts';
+import { createPathFilter, type PathFilter } from '../../project/copy/path-filter.ts';
+import { isRepository } from '../../project/copy/root.ts';
+import { type Base, getKind } from '../../project/files/base.ts';
 import type { Entry } from '../../project/files/entry.ts';
 import { listGit } from '../../project/files/git.ts';
 import { isForbiddenName } from '../../project/files/fetchable.ts';
 import { readEntry, readLocalEntry } from '../../project/files/listing.ts';
 import { isResultsDirectory } from '../../project/copy/results-directory.ts';
-import { findIgnored, type Selection, selectProject } from '../../project/copy/selection.ts';
-import { checkSizeLimit } from '../../project/copy/size-limit.ts';
+import { type Selection, selectProject } from '../../project/copy/selection.ts';
+import { checkSizeLimit, withoutIncluded } from '../../project/copy/size-limit.ts';
 import {
   isAtOrBelow,
   isBytecode,
@@ -16,9 +20,6 @@ import {
   listAllAncestors,
   listAncestors,
 } from '../../project/files/names.ts';
-import { isIncluded } from '../include-plan.ts';
-import { readPathStatus } from '../includes.ts';
-import { readProjectRecord } from '../state/project-record.ts';
 import type { ListingScope, RemoteListing } from '../node/remote-listing.ts';
 
 /** The copied set: the data that decides, along with the ignore rules, whether a name is copied. */
@@ -29,7 +30,10 @@ export interface FileSet extends ListingScope {
 }
 
 /** The local part of the set. `entries` has no directories, and nothing behind a symbolic link. */
-export interface LocalFiles extends FileSet, Selection {}
+export interface LocalFiles extends FileSet, Selection {
+  /** The modification time of each of the `directories`. */
+  readonly directoryTimes: ReadonlyMap<string, number>;
+}
 
 /**
  * Lists the local files of the set.
@@ -38,45 +42,43 @@ export interface LocalFiles extends FileSet, Selection {}
  */
 export function selectFiles(
   root: string,
-  includedNames: readonly string[],
+  filter: PathFilter,
   workingDirectory: string,
 ): LocalFiles {
-  const includedPaths = includedNames
-    .filter((name) => readPathStatus(root, name) === 'present')
-    .map((name) => join(root, name));
-  const selection = selectProject(root, includedPaths);
+  const selection = selectProject(root, filter);
   const listed = selection.entries.filter(({ name }) => !isBytecode(name));
   const candidates = [
     ...selection.directories,
-    ...listed.flatMap(({ name, kind }) => (kind === 'directory' ? join(name, '.') : dirname(name))),
+    ...listed.flatMap(({ name, kind }) => (kind === 'directory' ? name : dirname(name))),
     workingDirectory,
   ];
-  const directories = selectRealDirectories(root, candidates);
+  const directoryTimes = readRealDirectories(root, candidates);
+  const directories = [...directoryTimes.keys()];
 
   // git still lists the tracked files of a directory that has been replaced with a link.
   const isReachable = (name: string): boolean =>
-    !name.includes('/') || directories.has(dirname(name));
+    !name.includes('/') || directoryTimes.has(dirname(name));
   const entries = listed.filter(({ name, kind }) => kind !== 'directory' && isReachable(name));
   const names = new Set(entries.map(({ name }) => name));
-  const parents = listAllAncestors([...names, ...includedNames]);
+  const parents = listParents(names, filter);
   // Outside a repository, even one whose files are all ignored has rules that nothing else applies.
   const tops = new Set(['.', ...parents, ...(isRepository(root, '.') ? [] : directories)]);
   return {
     root,
     entries,
     names,
-    directories: [...directories],
-    ignored: selection.ignored.filter((name) => !isIncluded(includedNames, name)),
+    directories,
+    directoryTimes,
+    omitted: selection.omitted.filter((name) => !filter.isIncluded(name)),
     repositories: [...tops].filter((top) => isRepository(root, top)),
     parents,
-    includedNames,
+    filter,
   };
 }
 
 /** Throws if the files that are not included exceed the size limit. */
-export function checkProjectSize({ root, entries, includedNames }: LocalFiles): void {
-  const limited = entries.filter(({ name }) => !isIncluded(includedNames, name));
-  checkSizeLimit('the project', { root, entries: limited });
+export function checkProjectSize(files: LocalFiles): void {
+  checkSizeLimit('the project', withoutIncluded(files, files.filter));
 }
 
 /**
@@ -87,32 +89,33 @@ export function checkProjectSize({ root, entries, includedNames }: LocalFiles): 
  */
 export function readFileSet(
   root: string,
-  includedNames: readonly string[],
+  filter: PathFilter,
   repositories: readonly string[],
 ): FileSet {
   const tops = repositories.filter((top) => isRepository(root, top));
-  const names = tops.flatMap((top) =>
+  const tracked = tops.flatMap((top) =>
     listGit(join(root, top), ['ls-files', '-z']).map((name) => joinName(top, name)),
   );
-  const parents = listAllAncestors([...names, ...includedNames]);
-  return { root, names: new Set(names), parents, repositories: tops, includedNames };
+  const names = new Set(tracked.filter((name) => !filter.isLeftOut(name)));
+  return { root, names, parents: listParents(names, filter), repositories: tops, filter };
 }
 
-function isRepository(root: string, name: string): boolean {
-  return existsSync(`${root}/${name}/.git`);
+function listParents(names: Iterable<string>, { decisions }: PathFilter): Set<string> {
+  return listAllAncestors([...names, ...decisions.included.map(({ name }) => name)]);
 }
 
-/** Returns those of the names and their ancestors that are reached without following a link. */
-function selectRealDirectories(root: string, names: readonly string[]): Set<string> {
-  const directories = new Set<string>();
+/** Returns the time of each of the names and their ancestors that is reached without following a link. */
+function readRealDirectories(root: string, names: readonly string[]): Map<string, number> {
+  const times = new Map<string, number>();
   for (const name of new Set(names)) {
     if (isForbiddenName(name) || isBytecode(name)) continue;
-    for (const each of [...listAncestors(name), name]) {
-      if (!directories.has(each) && readLocalEntry(root, each)?.kind !== 'directory') break;
-      directories.add(each);
+    for (const each of [...listAncestors(name), name].filter((other) => !times.has(other))) {
+      const entry = readLocalEntry(root, each);
+      if (entry?.kind !== 'directory') break;
+      times.set(each, entry.mtimeMs!);
     }
   }
-  return directories;
+  return times;
 }
 
 /**
@@ -126,27 +129,27 @@ export function findExcluded(
 ): Set<string> {
   const results = findResultsDirectories(set.root, entries);
   const excluded = new Set<string>();
-  const undecided: Pick<Entry, 'name' | 'kind'>[] = [];
+  const unknown: Pick<Entry, 'name' | 'kind'>[] = [];
   for (const entry of entries) {
     const { name } = entry;
     if (isBytecode(name)) excluded.add(name);
     else if (isSelected(set, name)) continue;
+    else if (set.filter.isLeftOut(name)) excluded.add(name);
     else if (isAtOrBelow(name, ignoredNames) || isAtOrBelow(name, results)) excluded.add(name);
-    else if (set.repositories.length > 0 && !isForbiddenName(name)) undecided.push(entry);
+    else if (set.repositories.length > 0 && !isForbiddenName(name)) unknown.push(entry);
   }
-  for (const name of listIgnoredLocally(set.root, undecided)) excluded.add(name);
+  for (const name of findIgnoreRules(set.root, unknown).keys()) excluded.add(name);
   return excluded;
 }
 
-/** Returns those of a project's files that are in the set, according to its own rules and includes. */
+/** Returns those of a project's files that are in the set, according to its own rules and decisions. */
 export function selectCopied(
-  root: string,
+  project: Project,
   repositories: readonly string[],
   files: readonly Pick<Entry, 'name' | 'kind'>[],
 ): string[] {
   if (files.length === 0) return [];
-  const includedNames = readProjectRecord(root).includes.map(({ name }) => name);
-  const set = readFileSet(root, includedNames, repositories);
+  const set = readFileSet(project.root, createPathFilter(readDecisions(project)), repositories);
   const excluded = findExcluded(set, { ignoredNames: new Set() }, files);
   return files.map(({ name }) => name).filter((name) => !excluded.has(name));
 }
@@ -161,35 +164,16 @@ function findResultsDirectories(
   return new Set(directories.filter((name) => isResultsDirectory(root, name)));
 }
 
-function isSelected({ names, parents, includedNames }: FileSet, name: string): boolean {
-  return names.has(name) || parents.has(name) || isIncluded(includedNames, name);
+function isSelected({ names, parents, filter }: FileSet, name: string): boolean {
+  return names.has(name) || parents.has(name) || filter.isIncluded(name);
 }
 
-/** Returns the names of the entries that local git ignores, or would if they existed. */
-export function listIgnoredLocally(
-  root: string,
-  entries: readonly Pick<Entry, 'name' | 'kind'>[],
-): string[] {
-  const queries = entries.map((entry) => toQuery(root, entry));
-  const ignored = new Set<string>();
-  for (const top of new Set(queries.map((query) => query.top))) {
-    if (!isRepository(root, top)) continue;
-    const paths = queries.filter((query) => query.top === top).map(({ path }) => path);
-    for (const path of findIgnored(root, top, paths)) ignored.add(path);
-  }
-  return queries.filter(({ path }) => ignored.has(path)).map(({ name }) => name);
-}
-
-/** Finds the repository whose rules apply, and the path to ask about. git refuses one behind a link. */
-function toQuery(root: string, { name, kind }: Pick<Entry, 'name' | 'kind'>) {
-  let top = '.';
-  for (const each of [...listAncestors(name), name]) {
-    const local = readLocalEntry(root, each);
-    if (!local) break;
-    if (local.kind !== 'directory') return { name, top, path: each };
-    if (each !== name && isRepository(root, each)) top = each;
-  }
-  return { name, top, path: kind === 'directory' ? `${name}/` : name };
+/** Returns the names of a base that the user has deleted. A file that still exists has only left the set. */
+export function listDeleted(base: Base, { root, names, directoryTimes }: LocalFiles): string[] {
+  return [...base.common]
+    .filter(([name]) => !names.has(name) && !directoryTimes.has(name) && !isForbiddenName(name))
+    .filter(([name, state]) => isGone(root, { name, kind: getKind(state) }))
+    .map(([name]) => name);
 }
 
 /** Returns whether the project certainly has nothing of this kind under this name, without following a link. */

@@ -1,5 +1,4 @@
 /** Corrects a record for what may have happened since it was saved: a kill, a wipe or a restored disk. */
-import { formatNames } from '../../core/text/name-list.ts';
 import {
   type BaseUpdate,
   findRejection,
@@ -8,12 +7,9 @@ import {
 } from '../../project/files/base.ts';
 import { readDigest } from '../../project/files/digest.ts';
 import { readLocalEntry } from '../../project/files/listing.ts';
-import { isAtOrBelow } from '../../project/files/names.ts';
 import { settleDownloads } from '../../project/receive/target.ts';
 import type { Comparison } from './comparison.ts';
-import { findExcluded } from './file-set.ts';
-import { isIncluded, selectRefetched } from '../include-plan.ts';
-import { migrateRemovals } from './migration.ts';
+import { migrateIgnoredRemovals, migrateRemovals } from './migration.ts';
 import { applyUpdates, saveRecord, type SyncRecord } from '../state/record.ts';
 import { readRemoteDigests } from '../node/remote-listing.ts';
 import type { Workspace } from '../node/workspace.ts';
@@ -39,9 +35,8 @@ export async function recoverRecord(comparison: Comparison): Promise<void> {
   migrateRemovals(comparison);
   forgetWipedFiles(comparison);
   forgetDeletedOpenFiles(comparison);
-  forgetDeletedIncludedFiles(comparison);
-  record.everIncludedNames = [...new Set([...record.everIncludedNames, ...local.includedNames])];
-  recordForcedFiles(comparison);
+  forgetDeletedLeftOutFiles(comparison);
+  migrateIgnoredRemovals(comparison);
 }
 
 /** Finds out which pending uploads have arrived, so that none is taken for a result. */
@@ -89,37 +84,10 @@ function forgetDeletedOpenFiles({ record, local, remote }: Comparison): void {
   applyUpdates(record, forgetNames(names));
 }
 
-/** Forgets what the user deleted while a path was not included, so that including it fetches those files. */
-function forgetDeletedIncludedFiles(comparison: Comparison): void {
-  const { workspace, record, local, remote, includes, report } = comparison;
-  const refetchedNames = selectRefetched(
-    includes,
-    record.includes,
-    workspace.peer.host.destination,
+/** Forgets what the user has deleted while it was left out, so that including it fetches those files. */
+function forgetDeletedLeftOutFiles({ record, local: { root, filter } }: Comparison): void {
+  const names = [...record.base.common.keys()].filter(
+    (name) => filter.isLeftOut(name) && !readLocalEntry(root, name),
   );
-  const deleted = [...remote.entries.values()].filter(
-    ({ name }) =>
-      isIncluded(refetchedNames, name) &&
-      record.base.common.has(name) &&
-      !readLocalEntry(local.root, name),
-  );
-  const ignored = findExcluded({ ...local, includedNames: [] }, remote, deleted);
-  const names = deleted
-    .map(({ name }) => name)
-    .filter((name) => ignored.has(name) || isIncluded(record.everIncludedNames, name));
   applyUpdates(record, forgetNames(names));
-  const files = formatNames(names.filter((name) => remote.entries.get(name)?.kind === 'file'));
-  if (!files) return;
-  const node = workspace.peer.host.name;
-  report('notice', `restoring deleted files from ${node}, because --include covers them: ${files}`);
-}
-
-/** Records the ignored files that git tracks. Once deleted, they look like files that have left the set. */
-function recordForcedFiles({ record, local, remote }: Comparison): void {
-  const isForced = (name: string): boolean =>
-    isAtOrBelow(name, remote.ignoredNames) && !isIncluded(local.includedNames, name);
-  const deleted = record.forcedNames.filter(
-    (name) => record.base.common.has(name) && !local.names.has(name),
-  );
-  record.forcedNames = [...deleted, ...[...local.names].filter(isForced)];
 }

@@ -4,13 +4,14 @@
  * among the sender's. This file touches no filesystem.
  */
 import { formatNames } from '../../core/text/name-list.ts';
-import type { Base } from '../../project/files/base.ts';
+import type { Base, CommonState } from '../../project/files/base.ts';
 import { isFileDigest } from '../../project/files/digest.ts';
-import { type Entry, parseFileVersion } from '../../project/files/entry.ts';
+import { type DirectoryEntry, type Entry, parseFileVersion } from '../../project/files/entry.ts';
 
-/** A regular file that needs a time on the receiver. */
+/** A regular file or a directory that needs a time on the receiver. */
 export interface TimedCopy {
   readonly name: string;
+  readonly isDirectory?: boolean;
   readonly senderMs: number;
   /** Whether it replaces other contents, from which the receiver may have built anything. */
   readonly hasNewContents: boolean;
@@ -75,7 +76,8 @@ export function planTimes(copies: readonly TimedCopy[], anchors: readonly Anchor
     for (const [index, group] of gap.entries()) {
       for (const { name } of group) times.set(name, { type: 'absolute', timeUs: timesUs[index]! });
     }
-    if (!fits) unorderedNames.push(...gap.flat().map(({ name }) => name));
+    const files = fits ? [] : gap.flat().filter(({ isDirectory }) => !isDirectory);
+    unorderedNames.push(...files.map(({ name }) => name));
   }
   return { times, unorderedNames };
 }
@@ -140,7 +142,7 @@ function toMicroseconds(ms: number): number {
 }
 
 /**
- * Returns the files of the base that can serve as anchors.
+ * Returns the files and directories of the base that can serve as anchors.
  *
  * @param senderNowMs A file that is dated later is left out, or every new file would count as old.
  * @param findReceived Returns the receiver's current entry.
@@ -152,17 +154,30 @@ export function listAnchors(
   findReceived: (name: string) => Entry | undefined,
 ): Anchor[] {
   const anchors: Anchor[] = [];
-  for (const [name, { digest, localVersion, remoteVersion }] of base.common) {
-    if (localVersion === undefined || remoteVersion === undefined) continue;
-    const entry = isFileDigest(digest) ? findReceived(name) : undefined;
-    if (entry?.kind !== 'file') continue;
-    const localMs = parseFileVersion('node', localVersion).mtimeMs;
-    const remoteMs = parseFileVersion('find', remoteVersion).mtimeMs;
-    const [senderMs, receiverMs] = sender === 'local' ? [localMs, remoteMs] : [remoteMs, localMs];
-    const isIntact = entry.mtimeMs === receiverMs;
+  for (const [name, state] of base.common) {
+    const times = findTimes(state);
+    if (!times) continue;
+    const [senderMs, receiverMs] = sender === 'local' ? times : [times[1], times[0]];
+    const entry = findReceived(name);
+    const isIntact =
+      (entry?.kind === 'file' || entry?.kind === 'directory') && entry.mtimeMs === receiverMs;
     if (isIntact && senderMs <= senderNowMs) anchors.push({ name, senderMs, receiverMs });
   }
   return anchors;
+}
+
+/** Returns the local and the remote modification time that a base has recorded, if it has both. */
+function findTimes(state: CommonState): CommonState['times'] {
+  const { digest, localVersion, remoteVersion } = state;
+  if (!isFileDigest(digest)) return state.times;
+  if (localVersion === undefined || remoteVersion === undefined) return undefined;
+  const local = parseFileVersion('node', localVersion);
+  return [local.mtimeMs, parseFileVersion('find', remoteVersion).mtimeMs];
+}
+
+/** Returns the copy of a directory that has been listed with its time. */
+export function toDirectoryCopy({ name, mtimeMs }: DirectoryEntry): TimedCopy {
+  return { name, senderMs: mtimeMs!, hasNewContents: false, isDirectory: true };
 }
 
 /** Returns the failure to report if a plan cannot keep the order of some files. */

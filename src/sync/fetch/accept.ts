@@ -3,6 +3,7 @@ import { constants, copyFileSync, mkdirSync, readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { formatNames } from '../../core/text/name-list.ts';
 import { loadAccessCheck } from '../../export-policy/path-access.ts';
+import { findLastRoot, findProject, type Project } from '../../project/copy/identity.ts';
 import {
   type Base,
   type BaseUpdate,
@@ -29,7 +30,6 @@ import {
   resolveConflict,
 } from '../state/conflicts.ts';
 import { selectCopied } from '../compare/file-set.ts';
-import { trackIncludes } from '../includes.ts';
 import { installResults } from './install.ts';
 import type { Reporter } from '../protocol.ts';
 import { locateConflicts } from '../state/state-paths.ts';
@@ -55,22 +55,26 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
       `${path} holds results that were refused, or that an early dsh has set aside; copy them yourself`,
     );
   }
-  const { root, repositories, remoteNowMs } = manifest;
-  if (findRealPath(root) !== root) throw new Error(`the project ${root} is gone`);
+  const { projectId, repositories, remoteNowMs } = manifest;
+  const project = findProject(projectId);
+  if (!project) {
+    throw new Error(
+      `the project ${findLastRoot(projectId)} is gone; if you have moved it, run this command there`,
+    );
+  }
+  const { root } = project;
   const changes = manifest.changes.map((entry) => parseEntry('find', entry));
   checkComplete(directory, manifest.remoteRoot, changes);
 
   const results = addImpliedChanges(root, manifest, changes);
   const base = adoptLocalFiles(root, parseBase({ ...manifest.base, rejected: [] }), results);
   const policy = await loadAccessCheck(root);
-  const project = { root, repositories, policy, remoteNowMs, outputFiles: [], report };
+  const context = { ...project, repositories, policy, remoteNowMs, outputFiles: [], report };
   const source = createSource(directory, manifest, results);
-  const steps = await trackIncludes(root, () =>
-    installResults(
-      source,
-      { ...project, keeps: 'all', lostNames: [], isRestored: false },
-      { base, save() {} },
-    ),
+  const steps = await installResults(
+    source,
+    { ...context, keeps: 'all', lostNames: [], retimed: [], isRestored: false },
+    { base, save() {} },
   );
   for (const [reason, names] of groupByReason(steps, 'conflict')) {
     throw new Error(
@@ -80,8 +84,8 @@ export async function acceptResults(path: string, report: Reporter): Promise<str
   for (const [reason, names] of groupByReason(steps, 'refuse')) {
     report('failure', describeRefusal(names, reason, directory));
   }
-  reportNeighbors(manifest, steps, report);
-  resolveConflict(root, directory);
+  reportNeighbors(project, manifest, steps, report);
+  resolveConflict(projectId, directory);
   return root;
 }
 
@@ -158,10 +162,12 @@ function createSource(
  * a journal does.
  */
 function reportNeighbors(
-  { root, repositories, base, changes }: ConflictManifest,
+  project: Project,
+  { repositories, base, changes }: ConflictManifest,
   steps: readonly InstallStep[],
   report: Reporter,
 ): void {
+  const { root } = project;
   const replaced = steps.filter((step) => step.action === 'install' && !step.isNew);
   const directories = new Set(replaced.map(({ entry }) => dirname(entry.name)));
   const { common } = parseBase(base);
@@ -172,7 +178,7 @@ function reportNeighbors(
     .filter(({ name, kind }) => kind === 'file' && !resultNames.has(name))
     .filter(({ name, version }) => version !== common.get(name)?.localVersion);
 
-  const names = formatNames(selectCopied(root, repositories, changed));
+  const names = formatNames(selectCopied(project, repositories, changed));
   if (!names) return;
   report(
     'warning',

@@ -5,7 +5,8 @@ import {
   getKind,
   type RemoteChanges,
 } from '../../project/files/base.ts';
-import type { Entry } from '../../project/files/entry.ts';
+import type { DirectoryEntry, Entry } from '../../project/files/entry.ts';
+import { isForbiddenName } from '../../project/files/fetchable.ts';
 import { groupByParent, listAllAncestors, listAncestors } from '../../project/files/names.ts';
 import type { Comparison } from '../compare/comparison.ts';
 import { findExcluded } from '../compare/file-set.ts';
@@ -16,8 +17,17 @@ import type { RemoteListing } from '../node/remote-listing.ts';
  */
 export interface Changes extends RemoteChanges {
   readonly ignoredRemovals: readonly string[];
-  /** The ignored files that a command has written, or the top of the ignored directory around them. */
-  readonly ignoredPaths: readonly string[];
+  /** What commands have written outside the set. A directory has contents that are not listed. */
+  readonly uncopied: readonly UncopiedEntry[];
+  /** The directories of the set that are new, or have a new time. */
+  readonly retimed: readonly DirectoryEntry[];
+}
+
+/** A file or an unlisted directory that stays on the node. */
+export interface UncopiedEntry {
+  readonly entry: Entry;
+  /** The entry's path, or that of the outermost directory without copied files. That ends with a slash. */
+  readonly top: string;
 }
 
 /** Compares the node's listing with the base. */
@@ -28,8 +38,10 @@ export function findChanges(comparison: Comparison): Changes {
   const written = changes.filter(({ kind }) => kind !== 'directory').map(({ name }) => name);
   const filled = [...written, ...remote.prunedNames];
   const directories = new Set([...listAllAncestors(filled), ...remote.prunedNames]);
+  const retimed = listRetimed(comparison, changes);
   const excluded = findExcluded(local, remote, [
     ...changes,
+    ...retimed,
     ...missing.map((name) => ({ name, kind: getKind(record.base.common.get(name)!) })),
     ...[...directories].map((name) => ({ name, kind: 'directory' as const })),
   ]);
@@ -37,20 +49,31 @@ export function findChanges(comparison: Comparison): Changes {
   excludeIgnoredParents(remote, created, excluded);
   const mixed = findMixedDirectories(remote, directories, excluded);
 
-  function findIgnoredPath(name: string): string[] {
+  function findUncopied(name: string): UncopiedEntry[] {
     const top = [...listAncestors(name), name].find(
       (each) => excluded.has(each) && !mixed.has(each),
     );
-    if (top === undefined) return [];
-    return [directories.has(top) ? `${top}/` : top];
+    if (top === undefined || !excluded.has(name)) return [];
+    return [{ entry: remote.entries.get(name)!, top: directories.has(top) ? `${top}/` : top }];
   }
 
   return {
     changes: changes.filter(({ name }) => !excluded.has(name)),
     removals: missing.filter((name) => !excluded.has(name)),
     ignoredRemovals: missing.filter((name) => excluded.has(name)),
-    ignoredPaths: [...new Set(filled.flatMap(findIgnoredPath))],
+    uncopied: filled.flatMap(findUncopied),
+    retimed: retimed.filter(({ name }) => !excluded.has(name)),
   };
+}
+
+function listRetimed({ record, remote }: Comparison, changes: readonly Entry[]): DirectoryEntry[] {
+  const hasNewTime = ({ name, mtimeMs }: DirectoryEntry): boolean =>
+    (record.base.common.get(name)?.times?.[1] ?? mtimeMs) !== mtimeMs;
+  const directories = remote.entries.values().filter((entry) => entry.kind === 'directory');
+  const created = changes.filter((entry) => entry.kind === 'directory');
+  return [...new Set([...created, ...directories.filter(hasNewTime)])].filter(
+    ({ name }) => !isForbiddenName(name),
+  );
 }
 
 /** Returns whether the listing would have a name if it existed. It omits the contents of some directories. */

@@ -1,19 +1,24 @@
 /** Brings a workspace's changes into the project, with the code that `dshctl fetch` uses too. */
 import { formatNames } from '../../core/text/name-list.ts';
-import { type Base, forgetNames, getKind, type RemoteChanges } from '../../project/files/base.ts';
+import {
+  agreeOnDirectory,
+  type Base,
+  forgetNames,
+  getKind,
+  type RemoteChanges,
+} from '../../project/files/base.ts';
+import type { DirectoryEntry } from '../../project/files/entry.ts';
 import { selectNeighbors } from '../../project/files/names.ts';
 import { type InstallStep, selectNames } from '../../project/receive/install-plan.ts';
 import { describeDeferred } from '../../project/receive/receive.ts';
 import { checkSizeLimit, SizeLimitError } from '../../project/copy/size-limit.ts';
-import { findChanges } from './changes.ts';
+import type { Changes } from './changes.ts';
 import type { Comparison } from '../compare/comparison.ts';
-import { reportIgnoredPaths } from './ignored-paths.ts';
-import { isIncluded } from '../include-plan.ts';
-import { trackIncludes } from '../includes.ts';
 import { installResults } from './install.ts';
 import { applyUpdates, saveRecord } from '../state/record.ts';
 import { recordSkips, setAsideConflict, setAsideRefused } from './set-aside.ts';
 import { createSource } from './source.ts';
+import { trackBuild } from './uncopied.ts';
 
 /**
  * The outcome of a fetch. `conflict` means that the project is unchanged, and that the results are
@@ -23,6 +28,8 @@ export type FetchOutcome = 'unchanged' | 'changed' | 'conflict';
 
 /** The changes that one fetch is to apply. `removals` are those of a command. */
 interface Fetch extends RemoteChanges {
+  /** The directories that get a new time. */
+  readonly retimed: readonly DirectoryEntry[];
   /** The files that have disappeared from the node while no command ran. */
   readonly lostNames: readonly string[];
   /**
@@ -40,13 +47,13 @@ interface Fetch extends RemoteChanges {
  */
 export async function fetchChanges(
   comparison: Comparison,
+  { changes, removals, ignoredRemovals, uncopied, retimed }: Changes,
   phase: 'before' | 'after',
 ): Promise<FetchOutcome> {
   const { record, isShared } = comparison;
-  const { changes, removals, ignoredRemovals, ignoredPaths } = findChanges(comparison);
   const hasCommandRun =
     phase === 'after' || isShared || record.pendingCommandCount > 0 || record.hasDeferredChanges;
-  await reportIgnoredPaths(comparison, ignoredPaths, hasCommandRun);
+  if (hasCommandRun) await trackBuild(comparison, uncopied);
   applyUpdates(record, forgetNames(ignoredRemovals));
 
   const lostNames = hasCommandRun
@@ -55,6 +62,7 @@ export async function fetchChanges(
   const steps = await receiveWithinLimit(comparison, {
     changes,
     removals: hasCommandRun ? removals : [],
+    retimed: hasCommandRun ? retimed : [],
     lostNames,
     mayReportConflict: phase === 'after' || !isShared,
   });
@@ -62,9 +70,27 @@ export async function fetchChanges(
   record.isRestored = false;
   record.hasDeferredChanges = deferredNames.length > 0;
   if (!hasCommandRun) undoRemovals(comparison, removals, deferredNames);
+  forgetDirectoryTimes(comparison, retimed, steps);
 
   if (steps.some(({ action }) => action === 'conflict')) return 'conflict';
   return steps.length > 0 ? 'changed' : 'unchanged';
+}
+
+/** Lets the next upload restore the times that the project has not taken, as after a conflict. */
+function forgetDirectoryTimes(
+  { record }: Comparison,
+  retimed: readonly DirectoryEntry[],
+  steps: readonly InstallStep[],
+): void {
+  const { common, rejected } = record.base;
+  const taken = new Set(selectNames(steps, 'retime'));
+  const names = retimed
+    .map(({ name }) => name)
+    .filter((name) => !taken.has(name) && common.get(name)?.times && !rejected.has(name));
+  applyUpdates(
+    record,
+    names.map((name) => agreeOnDirectory(name)),
+  );
 }
 
 /**
@@ -75,8 +101,8 @@ async function receiveWithinLimit(
   comparison: Comparison,
   fetch: Fetch,
 ): Promise<readonly InstallStep[]> {
-  const { root, includedNames } = comparison.local;
-  const isExempt = (name: string): boolean => isIncluded(includedNames, name);
+  const { root, filter } = comparison.local;
+  const isExempt = (name: string): boolean => filter.isIncluded(name);
   try {
     const entries = fetch.changes.filter(({ name }) => !isExempt(name));
     checkSizeLimit('the output', { root, entries });
@@ -84,7 +110,8 @@ async function receiveWithinLimit(
   } catch (error) {
     if (!(error instanceof SizeLimitError)) throw error;
     const changes = fetch.changes.filter(({ name }) => isExempt(name));
-    await receive(comparison, { ...fetch, changes, removals: fetch.removals.filter(isExempt) });
+    const removals = fetch.removals.filter(isExempt);
+    await receive(comparison, { ...fetch, changes, removals, retimed: [] });
     saveRecord(comparison.record);
     throw error;
   }
@@ -93,8 +120,8 @@ async function receiveWithinLimit(
 /** Installs the results, or sets them aside. Returns the steps. */
 async function receive(comparison: Comparison, fetch: Fetch): Promise<readonly InstallStep[]> {
   const { workspace, report } = comparison;
-  const { changes, removals, lostNames, mayReportConflict } = fetch;
-  if (changes.length + removals.length === 0) return [];
+  const { changes, removals, retimed, lostNames, mayReportConflict } = fetch;
+  if (changes.length + removals.length + retimed.length === 0) return [];
   const steps = await install(comparison, fetch);
   const conflictNames = selectNames(steps, 'conflict');
   const conflicts = formatNames(conflictNames);
@@ -119,15 +146,17 @@ async function receive(comparison: Comparison, fetch: Fetch): Promise<readonly I
 
 function install(
   comparison: Comparison,
-  { changes, removals, lostNames }: Fetch,
+  { changes, removals, retimed, lostNames }: Fetch,
 ): Promise<readonly InstallStep[]> {
-  const { workspace, record, local, isShared, policy, outputFiles, report } = comparison;
+  const { workspace, record, local, projectId, isShared, policy, outputFiles, report } = comparison;
   const { root, repositories } = local;
   // A running command may be saving a file through a writer that the node's /proc does not show.
   const keeps = isShared ? 'larger' : 'none';
   const remoteNowMs = workspace.openedSeconds * 1000;
   const project = {
+    id: projectId,
     root,
+    retimed,
     repositories,
     policy,
     keeps,
@@ -143,12 +172,8 @@ function install(
     saveRecord(record);
   }
 
-  return trackIncludes(root, () =>
-    installResults(createSource(comparison, { changes, removals }), project, {
-      base: record.base,
-      save,
-    }),
-  );
+  const source = createSource(comparison, { changes, removals });
+  return installResults(source, project, { base: record.base, save });
 }
 
 /**

@@ -27,7 +27,6 @@ import { findWideningSteps } from './widening.ts';
 
 /** The project that gets results. */
 export interface Destination extends DownloadContext {
-  readonly root: string;
   readonly policy: AccessCheck;
   /** The replaced files that go to the trash. `larger` means those that a smaller one replaces. */
   readonly keeps: 'none' | 'larger' | 'all';
@@ -47,10 +46,11 @@ export async function installResults(
   project: Destination,
   state: Pick<ReceiverState, 'base' | 'save'>,
 ): Promise<readonly InstallStep[]> {
-  const { root, policy, repositories } = project;
+  const { id, root, policy, repositories } = project;
   const target: Target = {
     path: root,
     policy,
+    addsSteps: project.retimed.length > 0,
     findRefusals: (steps, staging) => findWideningSteps(steps, state.base, staging, repositories),
     adjustSteps(steps, listings, staging) {
       const conflicts = findAmbiguousSteps(project, steps);
@@ -58,16 +58,18 @@ export async function installResults(
       return assignTimes(keepReplaced(project, steps, listings), staging, listings, project);
     },
   };
-  const [trash, lockPath] = [locateTrash(root), locateWorkspaceRecords()];
+  const [trash, lockPath] = [locateTrash(id), locateWorkspaceRecords()];
   mkdirSync(lockPath, { recursive: true, mode: 0o700 });
   const hasLinks = source.changes.some(({ kind }) => kind === 'link');
-  using _lock = hasLinks ? acquireLinkLock(root, 'exclusive') : undefined;
+  using _lock = hasLinks ? acquireLinkLock(id, 'exclusive') : undefined;
   const receiver = { ...state, trash, trashesLinks: true, lockPath };
   const { steps, error } = await receiveResults(source, target, receiver);
 
   reportTrash(project, steps, trash);
   if (error instanceof InstallError) {
-    throw new Error(`${error.message}; fix that, or make git ignore it`, { cause: error });
+    throw new Error(`${error.message}; fix that, or leave it out with dshctl uninclude PATH`, {
+      cause: error,
+    });
   }
   if (error) throw error;
   for (const [reason, names] of groupByReason(steps, 'keep')) {

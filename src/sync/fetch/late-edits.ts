@@ -1,12 +1,13 @@
-/** Finds the local edits that results predate, although their times say otherwise. */
-import { lstatSync } from 'node:fs';
-import { formatNames } from '../../core/text/name-list.ts';
+/**
+ * Keeps the edits that the user has made during a command newer than its results. Those were built
+ * without them, but get their local times only when they arrive.
+ */
+import { setModificationTime } from '../../os/blocking-calls.ts';
+import { isAmong } from '../../project/copy/undecided.ts';
 import type { Base } from '../../project/files/base.ts';
 import { isFileDigest } from '../../project/files/digest.ts';
-import { parseFileVersion } from '../../project/files/entry.ts';
+import { type FileEntry, parseFileVersion } from '../../project/files/entry.ts';
 import { readLocalEntry } from '../../project/files/listing.ts';
-import { updateProjectRecord } from '../state/project-record.ts';
-import type { Reporter } from '../protocol.ts';
 
 /**
  * Returns those of `names` that the user has written or touched since the last upload.
@@ -18,45 +19,35 @@ export function findLateEdits(
   base: Base,
   names: readonly string[],
   outputFiles: readonly string[],
-): string[] {
-  return names.filter((name) => {
+): FileEntry[] {
+  return names.flatMap((name) => {
     const { digest, localVersion } = base.common.get(name)!;
-    if (!isFileDigest(digest) || localVersion === undefined) return false;
-    const mtimeMs = readMtimeMs(root, name);
-    if (mtimeMs === undefined || mtimeMs === parseFileVersion('node', localVersion).mtimeMs)
-      return false;
-    const stats = lstatSync(`${root}/${name}`, { bigint: true, throwIfNoEntry: false });
-    return !outputFiles.includes(`${stats?.dev} ${stats?.ino}`);
+    if (!isFileDigest(digest) || localVersion === undefined) return [];
+    const entry = readLocalEntry(root, name);
+    if (entry?.kind !== 'file') return [];
+    const isEdited = entry.mtimeMs !== parseFileVersion('node', localVersion).mtimeMs;
+    return isEdited && !isAmong(`${root}/${name}`, outputFiles) ? entry : [];
   });
 }
 
 /**
- * Records edits that were made while a command ran, so that later uploads date them after its
- * results. dsh does not change their local times, so it asks the user to.
+ * Gives the edits times after `resultsNs`, in their own order.
+ *
+ * @param stepNs The smallest difference that the filesystem keeps.
  */
-export function recordLateEdits(
+export function touchLateEdits(
   root: string,
-  names: readonly string[],
-  resultsMs: number,
-  report: Reporter,
+  edits: readonly FileEntry[],
+  resultsNs: bigint,
+  stepNs: bigint,
 ): void {
-  if (names.length === 0) return;
-  const added = names.map((name) => ({ name, mtimeMs: readMtimeMs(root, name) ?? 0, resultsMs }));
-  const addedNames = new Set(names);
-  updateProjectRecord(root, ({ lateEdits }) => {
-    const remaining = lateEdits.filter(
-      ({ name, mtimeMs }) => !addedNames.has(name) && readMtimeMs(root, name) === mtimeMs,
-    );
-    return { lateEdits: [...remaining, ...added] };
-  });
-  const files = names.length > 1 ? 'those files' : 'that file';
-  report(
-    'notice',
-    `you changed ${formatNames(names)} after the command started, so its results may be out of date although they look newer; touch ${files} before a local build`,
+  const groups = Map.groupBy(
+    edits.toSorted((one, other) => one.mtimeMs - other.mtimeMs),
+    ({ mtimeMs }) => mtimeMs,
   );
-}
-
-function readMtimeMs(root: string, name: string): number | undefined {
-  const entry = readLocalEntry(root, name);
-  return entry?.kind === 'file' ? entry.mtimeMs : undefined;
+  for (const [at, [mtimeMs, group]] of [...groups].entries()) {
+    const timeNs = resultsNs + BigInt(at + 1) * stepNs;
+    if (mtimeMs * 1e6 >= timeNs) continue;
+    for (const { name } of group) setModificationTime(`${root}/${name}`, timeNs);
+  }
 }

@@ -1,13 +1,20 @@
 /** Applies `timestamps.ts` to downloads, and reports the cases in which a local build may be misled. */
 import { lstatSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { formatNames } from '../../core/text/name-list.ts';
+import type { Project } from '../../project/copy/identity.ts';
+import type { Base } from '../../project/files/base.ts';
 import { hasSameContents } from '../../project/files/digest.ts';
-import type { FileEntry } from '../../project/files/entry.ts';
-import type { InstallStep, Listings } from '../../project/receive/install-plan.ts';
+import type { DirectoryEntry, FileEntry } from '../../project/files/entry.ts';
+import {
+  type InstallStep,
+  type Listings,
+  selectNames,
+} from '../../project/receive/install-plan.ts';
 import { readLocalEntry } from '../../project/files/listing.ts';
 import type { Staging } from '../../project/receive/staging.ts';
 import { selectCopied } from '../compare/file-set.ts';
-import { findLateEdits, recordLateEdits } from './late-edits.ts';
+import { findLateEdits, touchLateEdits } from './late-edits.ts';
 import type { Reporter } from '../protocol.ts';
 import {
   type Anchor,
@@ -16,10 +23,13 @@ import {
   type NewTime,
   planTimes,
   type TimedCopy,
+  toDirectoryCopy,
 } from '../compare/timestamps.ts';
 
 /** The inputs that are needed to choose the modification times of one download. */
-export interface DownloadContext {
+export interface DownloadContext extends Project {
+  /** The node's directories that are new, or have a new time. */
+  readonly retimed: readonly DirectoryEntry[];
   /** The top-level directories of the project's repositories. */
   readonly repositories: readonly string[];
   /** The node's time when it was listed. */
@@ -31,19 +41,29 @@ export interface DownloadContext {
 
 type FileStep = Extract<InstallStep, { action: 'install' | 'touch' }> & { entry: FileEntry };
 
+const MICROSECOND_NS = 1000n;
 const SECOND_NS = 1_000_000_000n;
 
-/** Returns the steps with a time for each file. Old files come first, so that a kill keeps the order too. */
+/**
+ * Returns the steps with a time for each file and directory. Old files come first, so that a kill
+ * keeps the order too. Touches the files that the user has edited meanwhile.
+ */
 export function assignTimes(
   steps: readonly InstallStep[],
   staging: Staging,
   listings: Listings,
-  { repositories, remoteNowMs, outputFiles, report }: DownloadContext,
+  context: DownloadContext,
 ): readonly InstallStep[] {
+  const { root, remoteNowMs, report } = context;
   const files = steps.filter(isFileStep);
-  if (files.length === 0) return steps;
-  const root = staging.target;
-  const copies = files.map((step) => toCopy(step, listings));
+  const directories = selectRetimed(context, steps, listings.base);
+  const restorations = restoreParentTimes(root, steps, directories);
+  const copies = [
+    ...files.map((step) => toCopy(step, listings)),
+    ...directories.map(toDirectoryCopy),
+  ];
+  if (copies.length === 0) return [...steps, ...restorations];
+
   const anchors = listAnchors(listings.base, 'remote', remoteNowMs, (name) =>
     readLocalEntry(root, name),
   );
@@ -52,24 +72,66 @@ export function assignTimes(
   if (unordered) report('failure', unordered);
 
   const nowNs = chooseCurrentNs(staging, copies, anchors, report);
-  const intact = new Set(anchors.map(({ name }) => name));
-  const others = [...listings.base.common.keys()].filter((name) => !intact.has(name));
-  const edited = findLateEdits(root, listings.base, others, outputFiles);
-  // A file that both sides have only touched gets its time now.
-  const received = new Set(copies.map(({ name }) => name));
-  const late = edited
-    .filter((name) => !received.has(name))
-    .map((name) => ({ name, kind: 'file' as const }));
-  // The base still has the files that are no longer copied, whose edits no upload has seen.
-  const lateNames = selectCopied(root, repositories, late);
-  recordLateEdits(root, lateNames, Number(nowNs / 1000n) / 1000, report);
-
-  const timed = files.map((step) => ({
-    ...step,
-    timeNs: resolveTime(plan.times.get(step.entry.name)!, root, nowNs),
-  }));
+  const findTimeNs = (name: string): bigint => resolveTime(plan.times.get(name)!, root, nowNs);
+  const timed = files.map((step) => ({ ...step, timeNs: findTimeNs(step.entry.name) }));
   timed.sort((one, other) => Number(one.timeNs - other.timeNs));
-  return [...steps.filter((step) => !isFileStep(step)), ...timed];
+  const retimings = directories.map((entry): InstallStep => {
+    return { entry, action: 'retime', timeNs: findTimeNs(entry.name), remoteMs: entry.mtimeMs };
+  });
+
+  const edits = listLateEdits(context, listings.base, [...anchors, ...copies]);
+  touchLateEdits(root, edits, nowNs, nowNs % SECOND_NS === 0n ? SECOND_NS : MICROSECOND_NS);
+  return [...steps.filter((step) => !isFileStep(step)), ...timed, ...retimings, ...restorations];
+}
+
+/** Returns the directories that take the node's time. One that the user has changed too keeps its own. */
+function selectRetimed(
+  { root, retimed }: DownloadContext,
+  steps: readonly InstallStep[],
+  base: Base,
+): DirectoryEntry[] {
+  const created = new Set(selectNames(steps, 'install'));
+  return retimed.filter(({ name }) => {
+    const local = readLocalEntry(root, name);
+    if (local?.kind !== 'directory') return created.has(name);
+    return local.mtimeMs === base.common.get(name)?.times?.[0];
+  });
+}
+
+/** Returns the steps that undo the effect of dsh's own renames on the other directories. */
+function restoreParentTimes(
+  root: string,
+  steps: readonly InstallStep[],
+  retimed: readonly DirectoryEntry[],
+): InstallStep[] {
+  const changed = [...selectNames(steps, 'install'), ...selectNames(steps, 'remove')];
+  const parents = new Set(changed.map(dirname));
+  for (const { name } of retimed) parents.delete(name);
+  parents.delete('.');
+  return [...parents].flatMap((name): InstallStep[] => {
+    const entry = readLocalEntry(root, name);
+    if (entry?.kind !== 'directory') return [];
+    const { mtimeNs } = lstatSync(`${root}/${name}`, { bigint: true });
+    return [{ entry, action: 'retime', timeNs: mtimeNs }];
+  });
+}
+
+/**
+ * Returns the copied files that the user has edited since the last upload.
+ *
+ * @param settled The files that are unchanged, or that get a time anyway.
+ */
+function listLateEdits(
+  context: DownloadContext,
+  base: Base,
+  settled: readonly { readonly name: string }[],
+): FileEntry[] {
+  const settledNames = new Set(settled.map(({ name }) => name));
+  const others = [...base.common.keys()].filter((name) => !settledNames.has(name));
+  const edits = findLateEdits(context.root, base, others, context.outputFiles);
+  // The base still has the files that are no longer copied, whose edits no upload has seen.
+  const copied = new Set(selectCopied(context, context.repositories, edits));
+  return edits.filter(({ name }) => copied.has(name));
 }
 
 function isFileStep(step: InstallStep): step is FileStep {

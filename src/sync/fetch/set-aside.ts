@@ -46,15 +46,15 @@ export async function setAsideConflict(
   results: RemoteChanges,
   conflicts: string,
 ): Promise<void> {
-  const { workspace, record, local, report } = comparison;
+  const { workspace, record, local, projectId, report } = comparison;
   const base = serializeBase(record.base);
   const { directory, steps } = await copyAside(comparison, results.changes, 'conflict');
   const changes = [...selectEntries(steps, 'install'), ...selectEntries(steps, 'skip')];
-  const { root, repositories } = local;
+  const { repositories } = local;
   const remote = { remoteRoot: workspace.root, remoteNowMs: workspace.openedSeconds * 1000 };
   recordConflict(
     directory,
-    { ...results, changes: changes.map(toStoredEntry), root, repositories, ...remote, base },
+    { ...results, changes: changes.map(toStoredEntry), projectId, repositories, ...remote, base },
     conflicts,
   );
 

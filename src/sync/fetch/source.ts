@@ -8,7 +8,6 @@ import type { Source } from '../../project/receive/receive.ts';
 import { receiveFiles } from '../../project/files/rsync.ts';
 import { readSizeLimitBytes, SizeLimitError } from '../../project/copy/size-limit.ts';
 import type { Comparison } from '../compare/comparison.ts';
-import { isIncluded } from '../include-plan.ts';
 import { listChangingFiles, readRemoteDigests } from '../node/remote-listing.ts';
 import type { Workspace } from '../node/workspace.ts';
 
@@ -26,7 +25,7 @@ export function createSource(
     ...results,
     root,
     async download(names, to) {
-      const isExempt = (name: string): boolean => isIncluded(local.includedNames, name);
+      const isExempt = (name: string): boolean => local.filter.isIncluded(name);
       await downloadWithinLimit(
         workspace,
         names.filter((name) => !isExempt(name)),
@@ -73,7 +72,7 @@ async function downloadWithinLimit(
   if (controller.signal.aborted || sumSizes(listTree(to, '.')) > limitBytes) {
     removeTree(to, { maxRetries: 3 });
     throw new SizeLimitError(
-      `the output has grown beyond the limit of ${formatSize(limitBytes)}; make git ignore some of it, pass --include for it, or raise DSH_SNAPSHOT_LIMIT`,
+      `the output has grown beyond the limit of ${formatSize(limitBytes)}; leave some of it out with dshctl uninclude PATH, pass --include for it, or raise DSH_SNAPSHOT_LIMIT`,
     );
   }
   if (error) throw error;

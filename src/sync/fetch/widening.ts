@@ -4,13 +4,13 @@ import { homedir } from 'node:os';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { isWithin } from '../../core/text/path.ts';
 import { readLink } from '../../os/read-files.ts';
+import { findIgnoreRules } from '../../project/copy/ignored.ts';
 import type { Base } from '../../project/files/base.ts';
 import { listGit, runGit } from '../../project/files/git.ts';
 import { isAtOrBelow } from '../../project/files/names.ts';
 import { type InstallStep, selectNames } from '../../project/receive/install-plan.ts';
 import { readReachableEntry } from '../../project/files/listing.ts';
 import type { Staging } from '../../project/receive/staging.ts';
-import { listIgnoredLocally } from '../compare/file-set.ts';
 import { IGNORE_FILE_BYTES_MAX, keepsIgnoring } from './ignore-rules.ts';
 
 const IGNORE_REASON = 'that change could stop git from ignoring a file';
@@ -67,9 +67,7 @@ function isHarmless({ action, entry }: InstallStep, { target, files }: Staging):
  */
 function isIgnoredDirectory(root: string, name: string): boolean {
   const kinds = ['file', 'directory'] as const;
-  return (
-    name !== '.' && kinds.every((kind) => listIgnoredLocally(root, [{ name, kind }]).length > 0)
-  );
+  return name !== '.' && kinds.every((kind) => findIgnoreRules(root, [{ name, kind }]).size > 0);
 }
 
 /** Returns the text of an ignore file, or undefined if it depends on git's version whether it applies. */

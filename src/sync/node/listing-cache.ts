@@ -50,7 +50,9 @@ export class ListingCache {
 
   /** Returns what `saveExtent` was last given, or an empty extent. */
   readExtent(): ListingExtent {
-    return readCache(extentSchema, `${this.#directory}/extent`) ?? { tops: [], parents: [] };
+    return (
+      readCache(extentSchema, `${this.#directory}/extent`) ?? { tops: [], parents: [], probed: [] }
+    );
   }
 
   /** Saves a listing's extent, as a guess for the next one. */
@@ -118,10 +120,14 @@ export function removeListings(directory: string): void {
 /** The parts of a workspace's listing, each of which has a copy of its own. */
 export type ListingName = 'status' | 'children' | 'descendants';
 
-/** The repositories whose status a listing has, and the directories whose children it has. */
+/**
+ * The repositories whose status a listing has, the directories whose children it has, and those in
+ * which it has looked for a marker.
+ */
 export type ListingExtent = Infer<typeof extentSchema>;
 
-const extentSchema = v.object({ tops: v.array(v.string()), parents: v.array(v.string()) });
+const names = v.array(v.string());
+const extentSchema = v.object({ tops: names, parents: names, probed: names });
 
 /**
  * The size of the smallest listing to cache, which is about 200 files. Sending fewer takes less

@@ -1,12 +1,18 @@
 /** Lists and hashes the files in a workspace. Nothing that the node reports is trusted. */
 import { dirname } from 'node:path';
+import { hasDisposableName, isDisposable, MARKER_NAMES } from '../../project/copy/disposable.ts';
+import type { PathFilter } from '../../project/copy/path-filter.ts';
 import { formatFileDigest } from '../../project/files/digest.ts';
-import { type Entry, parseEntry } from '../../project/files/entry.ts';
+import {
+  createDirectoryEntry,
+  type Entry,
+  parseEntry,
+  parseTimeMs,
+} from '../../project/files/entry.ts';
 import { isForbiddenName, isTooLong } from '../../project/files/fetchable.ts';
 import { isAtOrBelow, isBytecode, listAncestors } from '../../project/files/names.ts';
 import type { Writer } from '../../project/files/writers.ts';
-import { isIncluded } from '../include-plan.ts';
-import type { ListingCache } from './listing-cache.ts';
+import type { ListingCache, ListingExtent } from './listing-cache.ts';
 import { findOpenNames, parseWriters } from './open-files.ts';
 import { readStatus, requestStatus, type StatusOutput } from './remote-status.ts';
 import { formatBatches, type ShellSession } from './shell-session.ts';
@@ -21,6 +27,8 @@ export interface RemoteListing {
   readonly ignoredNames: ReadonlySet<string>;
   /** The files that a process has open for writing. */
   readonly openNames: ReadonlySet<string>;
+  /** The directories that have a marker (`disposable.ts`). */
+  readonly markedNames: ReadonlySet<string>;
 }
 
 /** The paths that a listing must cover, even in an ignored directory. */
@@ -32,8 +40,7 @@ export interface ListingScope {
   readonly repositories: readonly string[];
   /** The directories whose children are needed. */
   readonly parents: ReadonlySet<string>;
-  /** The included paths. */
-  readonly includedNames: readonly string[];
+  readonly filter: PathFilter;
 }
 
 const kindsByType = new Map<string, Entry['kind']>([
@@ -45,7 +52,7 @@ const kindsByType = new Map<string, Entry['kind']>([
 
 /** The first part of a listing, which is requested before the scope is known. */
 export interface ListingStart {
-  readonly parents: readonly string[];
+  readonly guess: ListingExtent;
   readonly responses: Promise<readonly [status: StatusOutput, children: string[]]>;
 }
 
@@ -53,7 +60,12 @@ interface Description {
   readonly entries: Map<string, Entry>;
   readonly prunedNames: ReadonlySet<string>;
   readonly writers: readonly Writer[];
+  /** The probed directories that have a marker. */
+  readonly markedNames: readonly string[];
 }
+
+/** The start of a field of `print_marked`. */
+const MARKED_PREFIX = 'marked ./';
 
 /**
  * Starts a listing on the node, which runs while the caller lists its own files.
@@ -61,11 +73,10 @@ interface Description {
  * @param guess What it lacks takes further round trips, and what it has in excess is dropped.
  */
 export function startListing(cache: ListingCache, guess = cache.readExtent()): ListingStart {
-  const { tops, parents } = guess;
-  const responses = Promise.all([requestStatus(cache, tops), requestChildren(cache, parents)]);
+  const responses = Promise.all([requestStatus(cache, guess.tops), requestChildren(cache, guess)]);
   // The caller may fail first.
   responses.catch(() => {});
-  return { parents, responses };
+  return { guess, responses };
 }
 
 /** Lists a workspace, without entering ignored directories. */
@@ -75,6 +86,7 @@ export async function listWorkspace(
   start = startListing(workspace.cache, {
     tops: scope.repositories,
     parents: selectParents(scope, []),
+    probed: [],
   }),
 ): Promise<RemoteListing> {
   try {
@@ -96,18 +108,25 @@ async function completeListing(
   const status = await readStatus(cache, scope.repositories, output);
   const { ignoredNames } = status;
   const parents = selectParents(scope, status.parents);
-  const children = await correctChildren(cache, guessedFields, start.parents, parents);
+  const probed = status.ignoredDirectories.filter((name) => !hasDisposableName(name)).sort();
+  const extent = { tops: status.tops, parents, probed };
+  const children = await correctChildren(cache, guessedFields, start.guess, extent);
   const entered = new Set(parents);
 
   // git does not list a tree without files, nor the contents of an ignored one that is included.
+  const { filter } = scope;
+  const marked = new Set(listMarked(children));
+  const isDisposableHere = (name: string): boolean =>
+    isDisposable(`${name}/`, (each) => marked.has(each));
   const isNeeded = (name: string): boolean =>
-    !isAtOrBelow(name, ignoredNames) || isIncluded(scope.includedNames, name);
+    (!isAtOrBelow(name, ignoredNames) && !filter.isLeftOut(name)) ||
+    filter.mayInclude(name, isDisposableHere);
   const trees = [...children.prunedNames].filter(
     (name) => !entered.has(name) && mayEnter(name) && isNeeded(name),
   );
   for (const name of trees) entered.add(name);
   const descendants = parseDescription(await requestDescendants(cache, trees));
-  cache.saveExtent({ tops: status.tops, parents });
+  cache.saveExtent(extent);
 
   const { entries } = children;
   for (const [name, entry] of descendants.entries) entries.set(name, entry);
@@ -118,7 +137,15 @@ async function completeListing(
   const pruned = [...children.prunedNames, ...descendants.prunedNames].filter(
     (name) => !entered.has(name) && entries.has(name),
   );
-  return { entries, prunedNames: new Set(pruned), ignoredNames, openNames };
+  const markedNames = new Set([...marked, ...listMarked(descendants)]);
+  return { entries, prunedNames: new Set(pruned), ignoredNames, openNames, markedNames };
+}
+
+function listMarked({ entries, markedNames }: Description): string[] {
+  const isMarker = (name: string): boolean =>
+    MARKER_NAMES.includes(name.slice(name.lastIndexOf('/') + 1));
+  const parents = [...entries.keys()].filter(isMarker).map(dirname);
+  return [...markedNames, ...parents].filter((name) => name !== '.');
 }
 
 /**
@@ -126,31 +153,42 @@ async function completeListing(
  * listed as whole trees. The division must be the same before and after a command, for the cache.
  */
 function selectParents(scope: ListingScope, remoteParents: Iterable<string>): string[] {
-  if (scope.repositories.length === 0) return [];
-  return [...new Set([...scope.parents, ...remoteParents])]
-    .filter((name) => mayEnter(name) && !isIncluded(scope.includedNames, name))
-    .sort();
+  const { repositories, filter } = scope;
+  const candidates = repositories.length > 0 ? [...scope.parents, ...remoteParents] : [];
+  const mixed = [...new Set(candidates)].filter(
+    (name) => !filter.isIncluded(name) && !filter.isLeftOut(name),
+  );
+  return [...new Set([...mixed, ...filter.parents])].filter(mayEnter).sort();
 }
 
-/** Returns the children of `parents`, and asks again only if the fields of the guess lack some. */
+/** Returns the children of an extent, and asks again only if the fields of the guess lack some. */
 async function correctChildren(
   cache: ListingCache,
   guessedFields: readonly string[],
-  guessedParents: readonly string[],
-  parents: readonly string[],
+  { parents: guessedParents, probed: guessedProbes }: ListingExtent,
+  extent: ListingExtent,
 ): Promise<Description> {
+  const { parents, probed } = extent;
   const [guessed, needed] = [new Set(guessedParents), new Set(parents)];
   const excess = new Set(guessedParents.filter((name) => !needed.has(name)));
   const isInExcess = (field: string): boolean =>
     excess.size > 0 && excess.has(dirname(parseField(field).name));
   const children = parseDescription(guessedFields.filter((field) => !isInExcess(field)));
   const isMissed = (name: string): boolean => !guessed.has(name) && children.prunedNames.has(name);
-  if (!parents.some(isMissed)) return children;
-  return parseDescription(await requestChildren(cache, parents));
+  const isProbed = new Set(probed).isSubsetOf(new Set(guessedProbes));
+  if (isProbed && !parents.some(isMissed)) return children;
+  return parseDescription(await requestChildren(cache, extent));
 }
 
-function requestChildren(cache: ListingCache, parents: readonly string[]): Promise<string[]> {
-  const commands = ['describe_children .', ...formatBatches('describe_children', parents)];
+function requestChildren(
+  cache: ListingCache,
+  { parents, probed }: ListingExtent,
+): Promise<string[]> {
+  const commands = [
+    'describe_children .',
+    ...formatBatches('describe_children', parents),
+    ...formatBatches(`print_marked '${MARKER_NAMES.join(' ')}'`, probed),
+  ];
   return cache.run('children', formatDescription(commands));
 }
 
@@ -175,8 +213,10 @@ function formatDescription(commands: readonly string[]): string {
 
 function parseDescription(fields: readonly string[]): Description {
   const isEntry = (field: string): boolean => field.startsWith('./');
-  const writers = parseWriters(fields.filter((field) => !isEntry(field)));
-  return { ...parseListing(fields.filter(isEntry)), writers };
+  const isMarked = (field: string): boolean => field.startsWith(MARKED_PREFIX);
+  const writers = parseWriters(fields.filter((field) => !isEntry(field) && !isMarked(field)));
+  const markedNames = fields.filter(isMarked).map((field) => field.slice(MARKED_PREFIX.length));
+  return { ...parseListing(fields.filter(isEntry)), writers, markedNames };
 }
 
 /** Removes the entries that find has reached through a link. */
@@ -199,13 +239,15 @@ function markOpen(entries: Map<string, Entry>, openNames: ReadonlySet<string>): 
 }
 
 /** Parses the output of `describe`. */
-export function parseListing(fields: readonly string[]): Omit<Description, 'writers'> {
+export function parseListing(
+  fields: readonly string[],
+): Pick<Description, 'entries' | 'prunedNames'> {
   const entries = new Map<string, Entry>();
   const prunedNames = new Set<string>();
   for (const field of fields) {
     const entry = parseField(field);
     entries.set(entry.name, entry);
-    if (entry.version === '' && field.endsWith('//i')) prunedNames.add(entry.name);
+    if (entry.kind === 'directory' && field.includes('//i')) prunedNames.add(entry.name);
   }
   return { entries, prunedNames };
 }
@@ -215,11 +257,14 @@ function parseField(field: string): Entry {
   const [name, type, version] = [field.slice(2, end), field.charAt(end + 2), field.slice(end + 3)];
   // A name that is not UTF-8 has been decoded lossily, so no command could refer to it.
   const kind = name.includes('\ufffd') ? 'other' : (kindsByType.get(type) ?? 'other');
+  if (kind === 'directory') {
+    return { ...createDirectoryEntry(name, parseTimeMs('find', version)), exactMtime: version };
+  }
   const size = kind === 'file' ? Number.parseInt(version, 10) || 0 : 0;
   return parseEntry('find', { name, kind, size, version });
 }
 
-/** Returns what `describe` prints for an entry that is readable. */
+/** Returns what `describe` prints for an entry that is readable, without a directory's time. */
 export function formatEntry({ kind, version, name }: Entry): string {
   return `./${name}//${kind[0]}${version}\0`;
 }

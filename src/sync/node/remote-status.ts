@@ -12,6 +12,8 @@ export interface RemoteStatus {
   readonly parents: ReadonlySet<string>;
   /** The ignored files, and the top of each ignored directory. */
   readonly ignoredNames: ReadonlySet<string>;
+  /** The directories among them. */
+  readonly ignoredDirectories: readonly string[];
 }
 
 /** The output of `print_status` for each top that was asked about, without the labels. */
@@ -57,6 +59,7 @@ function parseStatus(output: StatusOutput, localTops: readonly string[]): Remote
   const leading = new Set([...tops, ...listAllAncestors(tops)]);
   const names: string[] = [];
   const ignoredNames = new Set<string>();
+  const ignoredDirectories: string[] = [];
   // The loop also visits the tops that it adds.
   for (const top of tops) {
     for (const line of output.get(top) ?? []) {
@@ -64,9 +67,11 @@ function parseStatus(output: StatusOutput, localTops: readonly string[]): Remote
       const owner = listAncestors(name).findLast((each) => tops.has(each)) ?? '.';
       if (owner !== top || leading.has(name)) continue;
       names.push(name);
-      if (line.startsWith('!!')) ignoredNames.add(name);
-      else if (line.endsWith('/')) tops.add(name);
+      const [isIgnored, isDirectory] = [line.startsWith('!!'), line.endsWith('/')];
+      if (isIgnored) ignoredNames.add(name);
+      if (isDirectory && isIgnored) ignoredDirectories.push(name);
+      if (isDirectory && !isIgnored) tops.add(name);
     }
   }
-  return { tops: [...tops], parents: listAllAncestors(names), ignoredNames };
+  return { tops: [...tops], parents: listAllAncestors(names), ignoredNames, ignoredDirectories };
 }

@@ -31,7 +31,7 @@ export class NodeError extends Error {}
 /** The error for a node's output that would take too much memory. */
 export class ListingSizeError extends NodeError {
   override message =
-    'the workspace has too many files to list; make git ignore some, or raise DSH_SNAPSHOT_LIMIT';
+    'the workspace has too many files to list; leave some out with dshctl uninclude PATH, or raise DSH_SNAPSHOT_LIMIT';
 }
 
 /**

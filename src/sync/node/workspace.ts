@@ -3,6 +3,9 @@ import { basename, dirname } from 'node:path';
 import { listDataHomes } from '../../installation/data-home.ts';
 import { buildHostScript } from '../../installation/installation.ts';
 import { deriveStorageId, isWorkspace } from '../../installation/node-storage.ts';
+import type { Project } from '../../project/copy/identity.ts';
+import { getFirstRoot } from '../../project/copy/project-record.ts';
+import { toCopyName } from '../../project/copy/root.ts';
 import type { RsyncPeer } from '../../project/files/rsync.ts';
 import type { ListingCache } from './listing-cache.ts';
 import { formatCommand, NodeError, type ShellSession } from './shell-session.ts';
@@ -43,14 +46,14 @@ export type NodeAccess = Pick<Workspace, 'peer' | 'shell' | 'cache'>;
  */
 export async function createWorkspace(
   node: NodeAccess,
-  project: string,
+  project: Project,
   knownDirectories: readonly string[],
 ): Promise<Workspace & { readonly dataHome: string }> {
-  const id = deriveStorageId(project);
+  const id = deriveStorageId(project.id);
   // Another machine with the same home directory has a workspace of its own.
   const known = knownDirectories.filter((directory) => basename(directory) === id);
   const [lastDataHome = ''] = listDataHomes(node.peer.host.destination);
-  const create = formatCommand('create_workspace', id, project, lastDataHome, ...known);
+  const create = formatCommand('create_workspace', id, project.root, lastDataHome, ...known);
   const [dataHome = '', ...fields] = await enter(node, project, ['require_programs', create]);
   return { ...parseWorkspace(node, fields), dataHome };
 }
@@ -58,7 +61,7 @@ export async function createWorkspace(
 /** Opens the workspace in which a command has run. Throws a `NodeError` if it is gone. */
 export async function reopenWorkspace(
   node: NodeAccess,
-  project: string,
+  project: Project,
   lockPath: string,
 ): Promise<Workspace> {
   const fields = await enter(node, project, [
@@ -68,13 +71,19 @@ export async function reopenWorkspace(
   return parseWorkspace(node, fields);
 }
 
-function enter(node: NodeAccess, project: string, commands: readonly string[]): Promise<string[]> {
+function enter(node: NodeAccess, project: Project, commands: readonly string[]): Promise<string[]> {
   const script = [
     buildHostScript(['workspace'], {}),
     ...commands,
-    formatCommand('enter_workspace', basename(project)),
+    formatCommand('enter_workspace', ...listCopyNames(project.id)),
   ];
   return node.shell.run(script.join('\n'));
+}
+
+/** Returns the name of a new copy of a project, and the one that it had before dsh 0.5.0. */
+export function listCopyNames(projectId: string): string[] {
+  const root = getFirstRoot(projectId);
+  return [toCopyName(root), basename(root)];
 }
 
 function parseWorkspace(node: NodeAccess, fields: readonly string[]): Workspace {

@@ -6,7 +6,7 @@ import { quoteIfNeeded } from '../../core/text/shell-command.ts';
 import { defineRecordFormat } from '../../installation/record-format.ts';
 import { storedBaseSchema } from '../../project/files/base.ts';
 import { storedEntrySchema } from '../../project/files/entry.ts';
-import { readProjectRecord, updateProjectRecord } from './project-record.ts';
+import { readProjectRecord, updateProjectRecord } from '../../project/copy/project-record.ts';
 import type { Reporter } from '../protocol.ts';
 import { locateManifest } from './state-paths.ts';
 
@@ -14,7 +14,7 @@ import { locateManifest } from './state-paths.ts';
 export type ConflictManifest = Infer<typeof manifestSchema>;
 
 const manifestSchema = v.object({
-  root: v.string(),
+  projectId: v.string(),
   repositories: v.array(v.string()),
   remoteRoot: v.string(),
   remoteNowMs: v.number(),
@@ -23,11 +23,17 @@ const manifestSchema = v.object({
   removals: v.array(v.string()),
 });
 
+/** Formats 0 and 1, in which the project's path was its ID. */
+const converted = v.pipe(
+  v.object({ ...v.omit(manifestSchema, ['projectId']).entries, root: v.string() }),
+  v.transform(({ root, ...rest }) => ({ projectId: root, ...rest })),
+);
+
 /** The format of `conflicts/.NAME`. */
 export const manifestFormat = defineRecordFormat<ConflictManifest>({
-  format: 1,
+  format: 2,
   schema: manifestSchema,
-  migrations: { 0: manifestSchema },
+  migrations: { 0: converted, 1: converted },
   advise: () => 'copy the results into your project yourself',
 });
 
@@ -38,7 +44,7 @@ export const manifestFormat = defineRecordFormat<ConflictManifest>({
  */
 export function recordConflict(directory: string, manifest: ConflictManifest, names: string): void {
   manifestFormat.write(locateManifest(directory), manifest);
-  updateProjectRecord(manifest.root, ({ conflicts }) => ({
+  updateProjectRecord(manifest.projectId, ({ conflicts }) => ({
     conflicts: [...conflicts, { directory, names }],
   }));
 }
@@ -49,20 +55,20 @@ export function readManifest(directory: string): ConflictManifest | undefined {
 }
 
 /** Records that the user has dealt with a conflict. */
-export function resolveConflict(root: string, directory: string): void {
-  updateProjectRecord(root, ({ conflicts }) => ({
+export function resolveConflict(projectId: string, directory: string): void {
+  updateProjectRecord(projectId, ({ conflicts }) => ({
     conflicts: conflicts.filter((each) => each.directory !== directory),
   }));
 }
 
 /** Warns, once for each conflict on any node, that a command is about to use the local files. */
-export function reportUnresolved(root: string, report: Reporter): void {
-  for (const { directory, names } of readProjectRecord(root).conflicts) {
+export function reportUnresolved(projectId: string, report: Reporter): void {
+  for (const { directory, names } of readProjectRecord(projectId).conflicts) {
     report(
       'warning',
       `using your local files, although ${names} had a conflict; the node's results are in ${directory}; ${describeChoice(directory)}`,
     );
-    resolveConflict(root, directory);
+    resolveConflict(projectId, directory);
   }
 }
 

@@ -12,7 +12,6 @@ import {
   updateBase,
 } from '../../project/files/base.ts';
 import { deliverySchema, recordDelivery } from '../../project/files/deliveries.ts';
-import { includeSchema } from './project-record.ts';
 
 /** What a record holds besides its base. */
 export type WorkspaceState = { -readonly [Key in keyof StoredState]: StoredState[Key] };
@@ -22,13 +21,6 @@ type StoredState = Infer<typeof stateSchema>;
 const names = v.array(v.string());
 
 const stateSchema = v.object({
-  /** The files that git tracks although they match an ignore rule. */
-  forcedNames: names,
-  /** The project's included paths at the last upload, and those whose size the user has been told. */
-  includes: v.array(includeSchema),
-  announcedIncludes: v.array(includeSchema),
-  /** All paths that have ever been included in this workspace. Their files may exist nowhere else. */
-  everIncludedNames: names,
   /** The workspace's last `openedSeconds` and `marker`. */
   openedSeconds: v.number(),
   marker: v.string(),
@@ -38,27 +30,25 @@ const stateSchema = v.object({
   pendingCommandCount: unsigned,
   /** Whether the last fetch has left changes on the node, because a file was being written. */
   hasDeferredChanges: v.boolean(),
-  /** The ignored paths on the node that the user has been told about. */
-  reportedPaths: names,
-  /** The node's time when those paths were last checked for changes. */
-  reportedSeconds: v.number(),
+  /** The node's time when it was last searched for changes to the files that are not copied. */
+  searchedSeconds: v.number(),
   /** The directory of the latest conflict, or an empty string. */
   lastConflict: v.string(),
+  /**
+   * The ignored files that git tracks. Only a migration sets it, from a version in which no other
+   * ignored file followed its local removal.
+   */
+  forcedNames: v.optional(names),
 });
 
 /** The state of a workspace that has no record. */
 export const emptyState: Readonly<WorkspaceState> = {
-  forcedNames: [],
-  includes: [],
-  announcedIncludes: [],
-  everIncludedNames: [],
   openedSeconds: 0,
   marker: '',
   isRestored: false,
   pendingCommandCount: 0,
   hasDeferredChanges: false,
-  reportedPaths: [],
-  reportedSeconds: 0,
+  searchedSeconds: 0,
   lastConflict: '',
 };
 
@@ -69,6 +59,12 @@ const recordSchema = v.object({
   ...stateSchema.entries,
   baseName: v.pipe(v.string(), v.regex(BASE_NAME)),
 });
+
+/** Format 1, and format 0 with a base. */
+const withReports = v.pipe(
+  v.object({ ...v.omit(recordSchema, ['searchedSeconds']).entries, reportedSeconds: v.number() }),
+  v.transform(({ reportedSeconds, ...rest }) => ({ ...rest, searchedSeconds: reportedSeconds })),
+);
 
 /** A record that was converted from a list of files, and whose base has no file yet. */
 interface ConvertedRecord extends WorkspaceState {
@@ -99,7 +95,6 @@ const fileListSchema = v.object({
   /** What a fetch was installing. It supersedes `files`. */
   deliveries: v.array(deliverySchema),
   openedSeconds: v.number(),
-  ignoredPlaces: v.array(v.string()),
   lastConflict: v.string(),
 });
 
@@ -109,20 +104,21 @@ const converted = v.pipe(fileListSchema, v.transform(convertFileList));
 
 /** The format of `workspaces/KEY/record`. */
 export const workspaceFormat = defineRecordFormat<Infer<typeof recordSchema> | ConvertedRecord>({
-  format: 1,
+  format: 2,
   schema: recordSchema,
   migrations: {
     // A record with a base may still have an outdated list of files.
-    0: v.lazy((stored) => (Object.hasOwn(stored as object, 'baseName') ? recordSchema : converted)),
+    0: v.lazy((stored) => (Object.hasOwn(stored as object, 'baseName') ? withReports : converted)),
+    1: withReports,
   },
   advise,
 });
 
 /** The format of `workspaces/KEY/base.NAME`. */
 export const baseFormat = defineRecordFormat({
-  format: 1,
+  format: 2,
   schema: storedBaseSchema,
-  migrations: { 0: storedBaseSchema },
+  migrations: { 0: storedBaseSchema, 1: storedBaseSchema },
   advise,
 });
 
@@ -131,7 +127,7 @@ function advise(path: string): string {
 }
 
 function convertFileList(stored: FileList): ConvertedRecord {
-  const { files, deliveries, openedSeconds, ignoredPlaces, lastConflict } = stored;
+  const { files, deliveries, openedSeconds, lastConflict } = stored;
   const updates = [...files.flatMap(convertFile), ...deliveries.map(recordDelivery)];
   return {
     ...emptyState,
@@ -142,8 +138,7 @@ function convertFileList(stored: FileList): ConvertedRecord {
     ]),
     forcedNames: files.filter(([, { isForced }]) => isForced).map(([name]) => name),
     openedSeconds,
-    reportedPaths: ignoredPlaces,
-    reportedSeconds: openedSeconds,
+    searchedSeconds: openedSeconds,
     lastConflict,
   };
 }

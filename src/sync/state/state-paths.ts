@@ -6,7 +6,7 @@
  *     workspaces/KEY/unfetched exists after an interrupted command (`unfetched.ts`)
  *     workspaces/KEY/removed   an earlier place of the trash (`migration.ts`)
  *     listings/KEY/NAME        the last listing of a workspace (`listing-cache.ts`)
- *     projects/KEY             the record of a project (`project-record.ts`)
+ *     projects/KEY             the record of a project (`project/copy/project-record.ts`)
  *     projects/.lock-KEY       see `link-lock.ts`
  *     conflicts/NAME           results that could not be installed in their project
  *     conflicts/.NAME          what `dshctl accept` needs to install them (`conflicts.ts`)
@@ -15,6 +15,7 @@
 import { homedir } from 'node:os';
 import { basename } from 'node:path';
 import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
+import { getFirstRoot } from '../../project/copy/project-record.ts';
 import { hashValue } from '../../project/files/digest.ts';
 
 /** Returns the directory of all workspace records. */
@@ -28,13 +29,8 @@ export function locateWorkspaceRecord(lockPath: string): string {
 }
 
 /** Returns the directory of a workspace's last listing, which is needed before its lock file is known. */
-export function locateListingCache(destination: string, root: string): string {
-  return `${getStateHome()}/${HOME_STATE_DIRECTORY}/listings/${hashValue([destination, root])}`;
-}
-
-/** Returns the directory of all project records. */
-export function locateProjectRecords(): string {
-  return `${getStateHome()}/${HOME_STATE_DIRECTORY}/projects`;
+export function locateListingCache(destination: string, projectId: string): string {
+  return `${getStateHome()}/${HOME_STATE_DIRECTORY}/listings/${hashValue([destination, projectId])}`;
 }
 
 /** Returns the directory of all conflicts. Unlike a record, these files outlive the demo. */
@@ -48,6 +44,7 @@ export function locateManifest(directory: string): string {
 }
 
 /** Returns a project's trash, which may not exist. It too outlives the demo. */
-export function locateTrash(root: string): string {
-  return `${homedir()}/${HOME_STATE_DIRECTORY}/trash/${basename(root)}-${hashValue(root)}`;
+export function locateTrash(projectId: string): string {
+  const name = `${basename(getFirstRoot(projectId))}-${hashValue(projectId)}`;
+  return `${homedir()}/${HOME_STATE_DIRECTORY}/trash/${name}`;
 }

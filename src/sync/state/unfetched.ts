@@ -25,7 +25,7 @@ export const unfetchedFormat = defineRecordFormat({
 /** Records that a command has ended without a complete fetch. Never rejects, because its client may be gone. */
 export async function markUnfetched(prepared: PreparedWorkspace, node: string): Promise<void> {
   const path = `${prepared.recordDirectory}/${FILE_NAME}`;
-  await unfetchedFormat.writeAsync(path, { project: prepared.project, node }).catch(() => {});
+  await unfetchedFormat.writeAsync(path, { project: prepared.project.id, node }).catch(() => {});
 }
 
 /** Removes the sentinel file of the workspace that has this lock file, if there is one. */
@@ -34,7 +34,7 @@ export function clearUnfetched(lockPath: string): void {
 }
 
 /** Warns about a project's unfetched workspaces, only once, as a node may be gone for good. */
-export function reportUnfetched(root: string, report: Reporter): void {
+export function reportUnfetched(projectId: string, report: Reporter): void {
   const directory = locateWorkspaceRecords();
   const keys = listIfExists(directory).filter((key) => /^[0-9a-f]{12}$/.test(key));
   for (const path of keys.map((key) => `${directory}/${key}/${FILE_NAME}`)) {
@@ -43,7 +43,7 @@ export function reportUnfetched(root: string, report: Reporter): void {
       () => unfetchedFormat.read(path),
       (error) => report('warning', (error as Error).message),
     );
-    if (sentinel?.project !== root) continue;
+    if (sentinel?.project !== projectId) continue;
     const command = `dsh --sync -H ${quoteIfNeeded(sentinel.node)} true`;
     report(
       'warning',

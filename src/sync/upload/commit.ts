@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { quoteForShell } from '../../core/text/shell-command.ts';
-import type { Entry, FileEntry } from '../../project/files/entry.ts';
+import type { DirectoryEntry, Entry, FileEntry } from '../../project/files/entry.ts';
 import { groupByParent, isBytecode } from '../../project/files/names.ts';
 import type { Comparison } from '../compare/comparison.ts';
 import { formatEntry, parseListing } from '../node/remote-listing.ts';
@@ -18,6 +18,14 @@ export interface CommitPaths {
   readonly trash: string;
 }
 
+/** What a commit has left on the node. */
+export interface CommitResult {
+  /** The version of each file that has arrived, which is undefined if a command has already changed it. */
+  readonly versions: ReadonlyMap<string, string | undefined>;
+  /** The entries of those files, and of the plan's directories. */
+  readonly installed: ReadonlyMap<string, Entry>;
+}
+
 /** The most files to flush one by one. For more, flushing their whole filesystem is faster. */
 const SYNCED_FILES_MAX = 50;
 const SEPARATOR = String.raw`printf 'separator\0'`;
@@ -25,14 +33,13 @@ const SEPARATOR = String.raw`printf 'separator\0'`;
 /**
  * Performs a plan, and removes its staging directory.
  *
- * @returns The node's version of each file that has arrived, which is undefined if a command has
- *   already changed it. Returns undefined, having changed nothing, if the listing is out of date.
+ * @returns Undefined, having changed nothing, if the listing is out of date.
  */
 export async function commitUpload(
   comparison: Comparison,
   plan: UploadPlan,
   paths: CommitPaths,
-): Promise<Map<string, string | undefined> | undefined> {
+): Promise<CommitResult | undefined> {
   const fields = await comparison.workspace.shell.run(formatScript(comparison, plan, paths));
   const separator = fields.indexOf('separator');
   if (separator < 0) return undefined;
@@ -45,7 +52,7 @@ export async function commitUpload(
     const entry = installed.get(name);
     versions.set(name, entry?.size === size ? entry.version : undefined);
   }
-  return versions;
+  return { versions, installed };
 }
 
 /** Returns a script that describes the staged files, and after a separator, the installed ones. */
@@ -57,8 +64,10 @@ function formatScript(
   const { workspace, remote } = comparison;
   const sentNames = plan.files.map(({ name }) => name);
   const touchedNames = plan.touched.map(({ name }) => name);
+  const retimedNames = plan.retimed.map(({ name }) => name);
+  const directories = [...new Set([...plan.directories, ...retimedNames])];
   const changed = [...plan.removals.map(({ name }) => name), ...plan.moves];
-  const parents = listParents([...changed, ...plan.directories]).filter(
+  const parents = listParents(changed).filter(
     (name) => name === '.' || remote.entries.get(name)?.kind === 'directory',
   );
   const inStaging = (lines: readonly string[]): string =>
@@ -78,8 +87,8 @@ function formatScript(
     ),
     ...formatRemovals(plan.removals),
     inStaging(formatMoves(workspace.root, plan.moves, 'ignore_missing mv -f -t')),
-    ...formatBatches('mkdir -p', plan.directories),
-    ...formatDescribe([...sentNames, ...touchedNames]),
+    ...formatTouches(comparison, plan, retimedNames).map((line) => `${line} || :`),
+    ...formatDescribe([...sentNames, ...touchedNames, ...directories]),
     'fi; remove_uploads',
   ].join('\n');
 }
@@ -114,7 +123,8 @@ function formatTouches(
 function formatTimeOptions({ workspace, remote }: Comparison, time: NewTime): string {
   if (time.type === 'absolute') return `-d @${(time.timeUs / 1e6).toFixed(6)}`;
   if (time.type === 'anchor') {
-    return formatCommand('-d', `@${(remote.entries.get(time.name) as FileEntry).exactMtime}`);
+    const { exactMtime } = remote.entries.get(time.name) as FileEntry | DirectoryEntry;
+    return formatCommand('-d', `@${exactMtime}`);
   }
   // With whole seconds, any age would be rounded to a second.
   const ageUs = Number.isInteger(workspace.openedSeconds) ? 0 : time.ageUs;
@@ -130,7 +140,7 @@ function formatCheck({ remote }: Comparison, changed: readonly string[]): string
   const names = [...changed, ...listParents(changed).filter((name) => name !== '.')];
   const expected = names.flatMap((name) => remote.entries.get(name) ?? []).map(formatEntry);
   const hash = createHash('sha256').update(expected.join('')).digest('hex');
-  return `[ "$({ :\n${formatDescribe(names).join('\n')}\n} | sha256sum)" = '${hash}  -' ]`;
+  return `[ "$({ directory_time=\n${formatDescribe(names).join('\n')}\n} | sha256sum)" = '${hash}  -' ]`;
 }
 
 function formatRemovals(entries: readonly Entry[]): string[] {

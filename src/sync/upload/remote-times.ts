@@ -1,21 +1,24 @@
 /** Applies `timestamps.ts` to an upload. This file touches no filesystem. */
+import { dirname } from 'node:path';
 import { findRejection } from '../../project/files/base.ts';
 import { hasSameContents } from '../../project/files/digest.ts';
-import type { Entry, FileEntry } from '../../project/files/entry.ts';
+import type { DirectoryEntry, Entry, FileEntry } from '../../project/files/entry.ts';
 import type { UploadSides } from '../compare/comparison.ts';
-import type { LateEdit } from '../state/project-record.ts';
 import {
   type Anchor,
   listAnchors,
   planTimes,
   type TimedCopy,
   type TimePlan,
+  toDirectoryCopy,
 } from '../compare/timestamps.ts';
 
 /** The times of an upload. A file without an entry keeps its local time. */
 export interface UploadTimes extends TimePlan {
   /** The node's files that are not sent, but need a new time to stay in order. */
   readonly touched: readonly Entry[];
+  /** The local directories whose time the node needs, once their contents have arrived. */
+  readonly retimed: readonly DirectoryEntry[];
 }
 
 /** The current time on each side. */
@@ -30,22 +33,25 @@ export interface Clocks {
  */
 const FUTURE_MARGIN_MS = 2000;
 
-/** Plans the times of the files that are sent. */
+/**
+ * Plans the times of the files that are sent, and of the directories.
+ *
+ * @param changedNames What the upload adds to the node's directories, or removes from them.
+ */
 export function planUploadTimes(
   sides: UploadSides,
   uploads: readonly Entry[],
+  changedNames: readonly string[],
   clocks: Clocks,
 ): UploadTimes {
   const { base, remote } = sides;
   const files = uploads.filter((entry) => entry.kind === 'file');
-  const lateEdits = new Map(sides.lateEdits.map((edit) => [edit.name, edit]));
-  const copies = files.map((file) => toCopy(sides, file, lateEdits.get(file.name)));
+  const directories = selectRetimed(sides, changedNames);
+  const copies = [...files.map((file) => toCopy(sides, file)), ...directories.map(toDirectoryCopy)];
   // Each distinct time takes a process, and nothing has been built in an empty workspace.
   if (remote.entries.size === 0) {
-    const late = copies.filter(({ name, senderMs }) => senderMs === lateEdits.get(name)?.resultsMs);
-    const firstMs = findOldestMs(late, clocks.remoteNowMs);
-    const future = copies.filter(({ senderMs }) => senderMs >= firstMs);
-    return { ...planTimes(future, []), touched: [] };
+    const future = copies.filter(({ senderMs }) => senderMs >= clocks.remoteNowMs);
+    return { ...planTimes(future, []), touched: [], retimed: directories };
   }
 
   const all = listAnchors(base, 'local', clocks.localNowMs + FUTURE_MARGIN_MS, (name) =>
@@ -58,23 +64,36 @@ export function planUploadTimes(
     .filter(({ name }) => !sentNames.has(name) && isUnchanged(sides, name))
     .map(({ name, senderMs }) => ({ name, senderMs, hasNewContents: false }));
   const anchors = all.filter((anchor) => !needsNewTime(anchor));
-  const touched = moved.map(({ name }) => remote.entries.get(name)!);
-  return { ...planTimes([...moved, ...postdateEdits(sides, copies, moved)], anchors), touched };
+  const movedEntries = moved.map(({ name }) => sides.local.entries.get(name)!);
+  return {
+    ...planTimes([...moved, ...postdateEdits(sides, copies, moved)], anchors),
+    touched: movedEntries
+      .filter(({ kind }) => kind === 'file')
+      .map(({ name }) => remote.entries.get(name)!),
+    retimed: [...directories, ...movedEntries.filter(hasTime)],
+  };
 }
 
-function toCopy(
-  sides: UploadSides,
-  { name, mtimeMs }: FileEntry,
-  lateEdit: LateEdit | undefined,
-): TimedCopy {
+/** Returns the directories that have changed locally, or whose time the upload itself would change. */
+function selectRetimed(
+  { base, local }: UploadSides,
+  changedNames: readonly string[],
+): DirectoryEntry[] {
+  const parents = new Set(changedNames.map(dirname));
+  const needsTime = ({ name, mtimeMs }: DirectoryEntry): boolean =>
+    parents.has(name) || mtimeMs !== base.common.get(name)?.times?.[0];
+  return local.entries.values().filter(hasTime).filter(needsTime).toArray();
+}
+
+/** Returns whether an entry is a directory whose time is copied. That of an ignored one is not. */
+function hasTime(entry: Entry): entry is DirectoryEntry {
+  return entry.kind === 'directory' && entry.mtimeMs !== undefined;
+}
+
+function toCopy(sides: UploadSides, { name, mtimeMs }: FileEntry): TimedCopy {
   const hasNewContents =
     sides.remote.entries.has(name) && (isEdited(sides, name) || isReverted(sides, name));
-  const senderMs = mtimeMs === lateEdit?.mtimeMs ? lateEdit.resultsMs : mtimeMs;
-  return { name, senderMs, hasNewContents };
-}
-
-function findOldestMs(copies: readonly TimedCopy[], limitMs: number): number {
-  return copies.reduce((oldest, { senderMs }) => Math.min(oldest, senderMs), limitMs);
+  return { name, senderMs: mtimeMs, hasNewContents };
 }
 
 /** Returns whether the user has given a file of the base other contents. */
@@ -99,10 +118,9 @@ function createNewTimeCheck(
   copies: readonly TimedCopy[],
   { remoteNowMs }: Clocks,
 ): (anchor: Anchor) => boolean {
-  const revertedMs = findOldestMs(
-    copies.filter(({ name }) => isReverted(sides, name)),
-    Infinity,
-  );
+  const revertedMs = copies
+    .filter(({ name, isDirectory }) => !isDirectory && isReverted(sides, name))
+    .reduce((oldest, { senderMs }) => Math.min(oldest, senderMs), Infinity);
   // A running command may have written a file since the node's clock was read.
   const futureMs = sides.isShared ? Infinity : remoteNowMs + FUTURE_MARGIN_MS;
   return ({ senderMs, receiverMs }) => senderMs >= revertedMs || receiverMs > futureMs;

@@ -4,7 +4,6 @@ import type { Entry } from '../../project/files/entry.ts';
 import { listAncestors } from '../../project/files/names.ts';
 import { type Conflict, reconcile } from '../../project/files/reconcile.ts';
 import type { UploadSides } from '../compare/comparison.ts';
-import { isIncluded } from '../include-plan.ts';
 import { type Clocks, planUploadTimes, type UploadTimes } from './remote-times.ts';
 
 /** The changes to make on the node. */
@@ -15,7 +14,7 @@ export interface UploadPlan extends UploadTimes {
   readonly trashed: readonly Entry[];
   /** The files and links to send. */
   readonly files: readonly Entry[];
-  /** The names to move into place: each of `files`, or the topmost new directory above it. */
+  /** The names to move into place: each of `files` and `directories`, or the topmost new one above it. */
   readonly moves: readonly string[];
   readonly directories: readonly string[];
   /** The edits that cannot be sent, each with the name on the node that must not be replaced. */
@@ -49,12 +48,14 @@ export function planUpload(sides: UploadSides, clocks: Clocks): UploadPlan {
   const removedNames = plan.localRemovals.map(({ name }) => name);
   const differing = [...withheld, ...removedNames, ...listReplaced(sides, unsent)];
   const files = plan.uploads.filter(({ kind }) => kind !== 'directory');
+  const moves = listMoves(plan.uploads, remote.entries, plan.remoteRemovals);
+  const changedNames = [...moves, ...plan.remoteRemovals.map(({ name }) => name)];
   return {
-    ...planUploadTimes(sides, files, clocks),
+    ...planUploadTimes(sides, files, changedNames, clocks),
     removals: plan.remoteRemovals,
     trashed: plan.remoteRemovals.filter((entry) => needsTrash(sides, entry)),
     files,
-    moves: listMoves(files, remote.entries, plan.remoteRemovals),
+    moves,
     directories: plan.uploads.filter(({ kind }) => kind === 'directory').map(({ name }) => name),
     blocked: unsent
       .filter(({ name }) => isEdited(sides, name))
@@ -72,10 +73,10 @@ function isWithheld(sides: UploadSides, name: string): boolean {
   );
 }
 
-/** Returns whether a removal is that of an included file. What has been set aside has a local copy. */
-function needsTrash({ base, includedNames }: UploadSides, entry: Entry): boolean {
+/** Returns whether a removal is that of an included or ignored file. What has been set aside has a local copy. */
+function needsTrash({ base, preciousNames }: UploadSides, entry: Entry): boolean {
   const { name, kind } = entry;
-  return kind === 'file' && isIncluded(includedNames, name) && !findRejection(base, name, entry);
+  return kind === 'file' && preciousNames.has(name) && !findRejection(base, name, entry);
 }
 
 function isEdited({ base, local }: UploadSides, name: string): boolean {
@@ -92,15 +93,15 @@ function listReplaced({ base, remote }: UploadSides, unsent: readonly Conflict[]
 }
 
 function listMoves(
-  files: readonly Entry[],
+  uploads: readonly Entry[],
   entries: ReadonlyMap<string, Entry>,
   removals: readonly Entry[],
 ): string[] {
   const removed = new Set(removals.map(({ name }) => name));
   const isDirectory = (name: string): boolean =>
     !removed.has(name) && entries.get(name)?.kind === 'directory';
-  const tops = files.map(
-    ({ name }) => listAncestors(name).find((each) => !isDirectory(each)) ?? name,
+  const tops = uploads.flatMap(
+    ({ name }) => [...listAncestors(name), name].find((each) => !isDirectory(each)) ?? [],
   );
   return [...new Set(tops)];
 }

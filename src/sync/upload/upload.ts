@@ -6,24 +6,29 @@ import { formatNames } from '../../core/text/name-list.ts';
 import { formatSize } from '../../core/text/quantity.ts';
 import { randomName } from '../../os/random-name.ts';
 import { ignoreMissing } from '../../os/system-error.ts';
-import { type Base, type BaseUpdate, forgetNames, getKind } from '../../project/files/base.ts';
-import { DIRECTORY_DIGEST, readDigest } from '../../project/files/digest.ts';
+import {
+  agreeOnDirectory,
+  type Base,
+  type BaseUpdate,
+  forgetNames,
+} from '../../project/files/base.ts';
+import { readDigest } from '../../project/files/digest.ts';
 import {
   createDirectoryEntry,
+  type DirectoryEntry,
   type Entry,
   getStableVersion,
   sumSizes,
 } from '../../project/files/entry.ts';
 import { dependsOnLocation, isForbiddenName } from '../../project/files/fetchable.ts';
 import { readLocalEntry } from '../../project/files/listing.ts';
+import { isAtOrBelow } from '../../project/files/names.ts';
 import { InterruptedError, sendFiles } from '../../project/files/rsync.ts';
 import { selectSendable } from '../../project/copy/tree.ts';
-import { commitUpload } from './commit.ts';
+import { type CommitResult, commitUpload } from './commit.ts';
 import type { Comparison, UploadSides } from '../compare/comparison.ts';
-import { findExcluded, isGone, type LocalFiles } from '../compare/file-set.ts';
-import { isIncluded } from '../include-plan.ts';
+import { findExcluded, isGone, listDeleted, type LocalFiles } from '../compare/file-set.ts';
 import { acquireLinkLock } from '../state/link-lock.ts';
-import { readProjectRecord } from '../state/project-record.ts';
 import { applyUpdates, saveRecord } from '../state/record.ts';
 import { NodeError } from '../node/shell-session.ts';
 import { describeUnordered } from '../compare/timestamps.ts';
@@ -40,30 +45,26 @@ type Upload = Comparison<LocalFiles>;
 export async function sendChanges(comparison: Upload): Promise<boolean> {
   const { workspace, record, remote, isShared } = comparison;
   const { root, directories: selected } = comparison.local;
-  using _lock = acquireLinkLock(root, 'shared');
+  using _lock = acquireLinkLock(comparison.projectId, 'shared');
   // Since the files were selected, another command may have installed a link.
   if (selected.some((name) => readLocalEntry(root, name)?.kind === 'link')) return false;
 
-  const { lateEdits, droppedNames } = readProjectRecord(root);
   const local = listLocal(comparison);
-  const absentNames = listAbsent(comparison, local.entries).filter(
-    (name) => !isIncluded(droppedNames, name),
-  );
+  const absent = listAbsent(comparison);
   const clocks = { localNowMs: Date.now(), remoteNowMs: workspace.openedSeconds * 1000 };
-  const { base, everIncludedNames: includedNames } = record;
-  const sides = { base, local, absentNames, includedNames, lateEdits, remote, isShared };
-  const plan = planUpload(sides, clocks);
+  const plan = planUpload({ base: record.base, local, ...absent, remote, isShared }, clocks);
   checkPlan(comparison, plan);
   reportDifferences(comparison, plan);
   applyUpdates(record, plan.updates);
 
-  const { files, touched, removals, directories } = plan;
-  if ([files, touched, removals, directories].every(({ length }) => length === 0)) return true;
+  const lists = [plan.files, plan.touched, plan.removals, plan.directories, plan.retimed];
+  if (lists.every(({ length }) => length === 0)) return true;
   return await upload(comparison, plan, local.digests);
 }
 
 /** Returns the local side, with the digest of each file that may have to be sent. Reports those that may not. */
-function listLocal({ record, local, policy, report }: Upload): UploadSides['local'] {
+function listLocal(comparison: Upload): UploadSides['local'] {
+  const { record, local, policy, report } = comparison;
   const { common, rejected } = record.base;
   const isCurrent = ({ name, version }: Entry): boolean =>
     version === common.get(name)?.localVersion && !rejected.has(name);
@@ -78,29 +79,44 @@ function listLocal({ record, local, policy, report }: Upload): UploadSides['loca
     if (digest !== undefined) digests.set(entry.name, digest);
   }
   const entries: Entry[] = [
-    ...local.directories.map((name) => createDirectoryEntry(name)),
+    ...listDirectories(comparison),
     ...local.entries.filter((entry) => !outdated.has(entry) || digests.has(entry.name)),
   ];
   return { entries: new Map(entries.map((entry) => [entry.name, entry])), digests };
 }
 
-/** Returns the known names that the project lacks. A file that still exists, or is ignored, has only left the set. */
-function listAbsent(
-  { record, local, remote }: Upload,
-  present: ReadonlyMap<string, Entry>,
-): string[] {
-  const { common, rejected } = record.base;
-  const isAbsent = (name: string): boolean => !present.has(name) && !isForbiddenName(name);
-  const known = [
-    ...[...common.keys()]
-      .filter(isAbsent)
-      .map((name) => ({ name, kind: getKind(common.get(name)!) })),
-    ...[...rejected.keys()].filter(isAbsent).flatMap((name) => remote.entries.get(name) ?? []),
-  ];
-  const gone = known.filter((each) => isGone(local.root, each));
-  const excluded = findExcluded(local, remote, gone);
-  const forced = new Set(record.forcedNames);
-  return gone.map(({ name }) => name).filter((name) => !excluded.has(name) || forced.has(name));
+/** Returns the local directories. An ignored one has no time, because each side has other files in it. */
+function listDirectories({ local, remote }: Upload): DirectoryEntry[] {
+  const { filter, directoryTimes } = local;
+  const omitted = new Set(local.omitted);
+  const isCopied = (name: string): boolean =>
+    filter.isIncluded(name) ||
+    !(
+      filter.isLeftOut(name) ||
+      isAtOrBelow(name, omitted) ||
+      isAtOrBelow(name, remote.ignoredNames)
+    );
+  const isReplaced = (name: string): boolean =>
+    (remote.entries.get(name)?.kind ?? 'directory') !== 'directory';
+  return [...directoryTimes].map(([name, mtimeMs]) =>
+    createDirectoryEntry(name, isCopied(name) && !isReplaced(name) ? mtimeMs : undefined),
+  );
+}
+
+/** Returns the known names that the project lacks. They go, even if git now ignores them. */
+function listAbsent(comparison: Upload): Pick<UploadSides, 'absentNames' | 'preciousNames'> {
+  const { record, local, remote } = comparison;
+  const rejected = [...record.base.rejected.keys()]
+    .filter((name) => !isForbiddenName(name))
+    .flatMap((name) => remote.entries.get(name) ?? [])
+    .filter((entry) => isGone(local.root, entry));
+  const known = [...listDeleted(record.base, local), ...rejected.map(({ name }) => name)];
+  const absentNames = known.filter((name) => !local.filter.isLeftOut(name));
+
+  const entries = absentNames.flatMap((name) => remote.entries.get(name) ?? []);
+  const ignored = findExcluded(local, remote, entries);
+  const included = absentNames.filter((name) => local.filter.isIncluded(name));
+  return { absentNames, preciousNames: new Set([...ignored, ...included]) };
 }
 
 /** Throws if the command would miss an edit, or see the files in another order. */
@@ -152,22 +168,23 @@ async function upload(
   applyUpdates(record, copies);
   // The record reaches the disk while rsync connects.
   await Promise.all([
-    stageFiles(comparison, plan.files, staging),
+    stageFiles(comparison, plan, staging),
     setImmediate().then(() => saveRecord(record)),
   ]);
-  const versions = await commitUpload(comparison, plan, { staging, trash });
-  if (!versions) return false;
+  const result = await commitUpload(comparison, plan, { staging, trash });
+  if (!result) return false;
   reportTrash(comparison, plan, trash);
-  applyUpdates(record, listUpdates(plan, record.base, versions));
+  applyUpdates(record, listUpdates(plan, record.base, result));
   return true;
 }
 
 async function stageFiles(
   { workspace, local }: Upload,
-  files: readonly Entry[],
+  { files, directories }: UploadPlan,
   staging: string,
 ): Promise<void> {
-  const list = { names: files.map(({ name }) => name), from: local.root, to: staging };
+  const names = [...directories, ...files.map(({ name }) => name)];
+  const list = { names, from: local.root, to: staging };
   const options = [
     '--ignore-missing-args',
     // The workspace is only a basis for rsync's deltas, because its sizes and times prove nothing.
@@ -199,9 +216,14 @@ function reportTrash({ workspace, report }: Upload, { trashed }: UploadPlan, tra
 function listUpdates(
   plan: UploadPlan,
   base: Base,
-  versions: ReadonlyMap<string, string | undefined>,
+  { versions, installed }: CommitResult,
 ): BaseUpdate[] {
-  const directoryState = { digest: DIRECTORY_DIGEST, localVersion: '', remoteVersion: '' };
+  function recordDirectory(name: string, localMs?: number): BaseUpdate[] {
+    const remote = installed.get(name);
+    if (remote?.kind !== 'directory') return [];
+    return [agreeOnDirectory(name, localMs === undefined ? undefined : [localMs, remote.mtimeMs!])];
+  }
+
   function record(name: string, localVersion: string | undefined): BaseUpdate {
     if (!versions.has(name)) return { type: 'cancel', name };
     const { digest } = base.pending.get(name)!;
@@ -214,7 +236,8 @@ function listUpdates(
 
   return [
     ...forgetNames(plan.removals.map(({ name }) => name)),
-    ...plan.directories.map((name) => ({ type: 'agree' as const, name, state: directoryState })),
+    ...plan.directories.flatMap((name) => recordDirectory(name)),
+    ...plan.retimed.flatMap(({ name, mtimeMs }) => recordDirectory(name, mtimeMs)),
     ...plan.files.map((file) => record(file.name, getStableVersion(file))),
     ...plan.touched.map(({ name }) => record(name, base.common.get(name)?.localVersion)),
   ];

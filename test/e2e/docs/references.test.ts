@@ -1,4 +1,4 @@
-/** Runs the examples in the references for jobs, `--sync` and handovers. They share one cluster. */
+/** Runs the examples in the references for jobs, projects, `--sync` and handovers. They share one cluster. */
 import { beforeAll, describe, test } from 'vitest';
 import { type GuideReader, openGuideReader } from '../../fixtures/guide-reader.ts';
 import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
@@ -29,11 +29,19 @@ describe('the reference shows what its examples print', { tags: [...syncTags, 't
     });
   });
 
+  test('for projects', async () => {
+    const { follow } = await openReader();
+    await follow('docs/reference/projects.md', {
+      failing: [
+        'dsh --sync -H kepler true',
+        "dsh --sync -H kepler --sh 'mkdir wandb; echo 0.93 >wandb/score'",
+      ],
+    });
+  });
+
   test('for --sync', async () => {
-    const { type, follow } = await openReader();
+    const { follow } = await openReader();
     await follow('docs/reference/sync.md', {
-      // This takes the notice about the checkpoints, which are no longer included.
-      before: { "dsh --sync -H pod --sh 'echo dist": () => type('dsh --sync -H pod true') },
       failing: ["dsh --sync -H pod --sh 'echo dist >.gitignore'"],
     });
   });

@@ -34,10 +34,9 @@ describe('dsh --detach=NODE', {
       touch gone ' a' '#b' data/c cache/d lib/e lib/f; ln -s "$PWD/lib/e" absolute; ln -s ~/.profile outside
       (cd lib; git init -q; git add e; git -c user.name=a -c user.email=a@b commit -qm a; echo f >.gitignore)
       git submodule -q add ./lib >&2; git add gone; rm gone; echo edited >lib/e; cd empty
-      follow -H h3 --include ../data --sh 'cd ..; cat absolute; find * | sort'`;
+      dshctl uninclude --ignored >&2; follow -H h3 --include ../data --sh 'cd ..; cat absolute; find * | sort'`;
     const { stdout, stderr } = await run(PROJECT + script);
-    expect(stderr).toContain('what git ignores: cache/, lib/f;');
-    expect(stdout.trim().split('\n')).toEqual([
+    expect(stdout.trim().split('\n'), stderr).toEqual([
       'edited',
       ' a',
       '#b',
@@ -62,23 +61,19 @@ describe('dsh --detach=NODE', {
   });
 
   test('the API reports what the snapshot lacks as a process warning', async () => {
-    const script = `echo data >.gitignore; touch data
+    const script = `touch krb5cc_1
       ~/.local/lib/dsh/dist/*/node -e "const { submit, wait } = require('$HOME/.local/lib/dsh/dist/index.cjs');
         submit('echo', ['data'], { detach: 'h2' }).then(wait).then(([task]) => console.log(task.kind))"`;
     const { stdout, stderr } = await run(PROJECT + script);
-    expect(stderr).toMatch(/DshWarning: [^]*data is not in the snapshot/);
+    expect(stderr).toMatch(/DshWarning: [^]*krb5cc_1, which is protected/);
     expect(stdout).toBe('exited\n');
   });
 
   test('leaves secrets at home, under any name', async () => {
-    const script = `echo a >~/.netrc; ln ~/.netrc hard; ln -s ~/.ssh keys; touch aws; ln -s "$PWD/aws" ~/.aws
-      touch krb5cc_1 plain; follow --include keys find -name .git -prune -o -type f -print; rm ~/.aws`;
+    const script = `echo a >~/.netrc; ln ~/.netrc hard; touch aws; ln -s "$PWD/aws" ~/.aws
+      touch krb5cc_1 plain; follow find -name .git -prune -o -type f -print; rm ~/.aws`;
     const { stdout, stderr } = await run(PROJECT + script);
-    expect(stdout.trim().split('\n').sort()).toEqual([
-      './keys/config',
-      './keys/known_hosts',
-      './plain',
-    ]);
+    expect(stdout.trim().split('\n').sort()).toEqual(['./plain']);
     expect(stderr).toContain('pass --allow /home/anna/.ssh/id_ed25519');
   });
 
@@ -137,10 +132,17 @@ describe('dsh --detach=NODE', {
       'true',
       /a has changed/,
     ],
-    ['an ignored program', 'cp /bin/true a; echo a >.gitignore', './a', /--include/],
+    ['an undecided file', 'touch a; echo a >.gitignore', 'true', /what git ignores: a /],
+    ['an included link', 'ln -s ~/.ssh keys', '--include keys true', /symbolic link/],
+    [
+      'an ignored program',
+      'cp /bin/true a; echo a >.gitignore; dshctl uninclude a >/dev/null',
+      './a',
+      /--include/,
+    ],
     [
       'a program in an ignored directory',
-      'mkdir -p modules/bin; cp /bin/true modules/bin/a; echo modules >.gitignore',
+      'mkdir -p modules/bin; cp /bin/true modules/bin/a; echo modules >.gitignore; dshctl uninclude modules >/dev/null',
       'modules/bin/a',
       /add --include .*\/modules$/,
     ],

@@ -45,15 +45,9 @@ describe('the results of a handed-over job', {
       ['lacks', ''],
       ['ignores', 'cp /bin/false app'],
     ] as const)('which runs a program that the project %s', async ([, setup]) => {
-      const script = `echo app >.gitignore; ${setup}
+      const script = `echo app >.gitignore; dshctl uninclude app >&2; ${setup}
         finish 'cp /bin/echo app'; dshctl logs -f $(dsh --detach=h2 --after $job ./app built)`;
       expect(await check(PROJECT + script)).toBe('built');
-    });
-
-    test('which is told about an ignored file that the snapshot lacks', async () => {
-      const { stderr } = await run(`${PROJECT} echo data >.gitignore; touch data
-        finish true; dsh --detach=h2 --after $job cat data`);
-      expect(stderr).toContain('your data is not in the snapshot; an earlier job must create it');
     });
 
     test('whose snapshot stays until the whole chain can be cleaned', async () => {
@@ -82,7 +76,7 @@ describe('the results of a handed-over job', {
       [
         'a new --include',
         'echo b >>.git/info/exclude; touch b; options=--include=b',
-        /submitted without --include b; /,
+        /b has been added since/,
       ],
       ['a new package', 'touch $site/other.py', /environment .*\.venv has been changed/],
       ['a mistyped ID', 'first=h2:999', /no such job 999; /],

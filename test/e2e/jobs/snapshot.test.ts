@@ -30,15 +30,14 @@ describe('a handed-over job', {
       const { stdout, stderr } =
         await run(`${PROJECT} printf '%s\\n' checkpoints/ '*.pt' .env >.gitignore
         mkdir -p checkpoints/old runs/1/empty :odd src; touch checkpoints/old/a runs/1/a.pt .env src/{a,b.pt}
+        dshctl uninclude --ignored >&2
         follow --sh 'touch checkpoints/new runs/1/new; find * -type d | sort' sh checkpoints runs runs/1/empty`);
-      expect(stdout).toBe(':odd\ncheckpoints\nruns\nruns/1\nruns/1/empty\nsrc\n');
-      expect(stderr).toContain('what git ignores: .env, checkpoints/, src/b.pt, runs/1/a.pt;');
-      expect(stderr.match(/\S+(?= is not in the snapshot)/g)).toEqual(['checkpoints', 'runs']);
+      expect(stdout, stderr).toBe(':odd\ncheckpoints\nruns\nruns/1\nruns/1/empty\nsrc\n');
     });
 
     test('but a directory that is left empty still counts as missing', async () => {
       const { stdout, stderr } =
-        await run(`${PROJECT} printf 'lib/\\ntools/\\nbin/ls\\n' >.gitignore
+        await run(`${PROJECT} printf 'lib/\\ntools/\\nbin/ls\\n' >.gitignore; dshctl uninclude lib tools bin/ls >&2
         mkdir lib; touch lib/a.py; PYTHONPATH=lib follow true; label libraryStatus echo $?
         ${program('tools/perl', 'mine')} ${program('bin/ls', 'mine')} ${program('bin/sed', 'mine')} touch tools/env
         PATH=$PWD/tools:$PWD/bin:$PATH follow --sh '${LABEL_FUNCTION} label perl perl -v; label ls ls; label sed sed; label env env echo works'`);
@@ -95,7 +94,7 @@ describe('a handed-over job', {
       ['filter lfs', 'echo "* filter=lfs" >.gitattributes; commit a'],
       ['submodule', 'git init -q lib; (cd lib; touch a; commit a); commit a 2>&1'],
       ['another repository', 'git init -q lib; touch lib/a'],
-      ['now ignored', 'touch .env; commit a; git rm --cached .env; echo .env >.gitignore'],
+      ['left out', 'touch .env; commit a; dshctl uninclude .env'],
       ['sparse', 'mkdir a b; touch a/a b/b; commit a; git sparse-checkout set a'],
       ['configuration', 'touch a; commit a; git config core.fileMode false; chmod +x a'],
       [

@@ -19,7 +19,7 @@ describe('dsh --sync in a cluster', { tags: syncTags }, () => {
     await vi.waitFor(async () => expect(await countRestricted()).toBe('2'), { timeout: 90_000 });
   });
 
-  test('chooses a remote node, and prints it', async () => {
+  test('chooses a remote node', async () => {
     const { stdout, stderr } =
       await run(`dsh --sync -x pod --sh 'hostname >out'; label withoutPod cat out
       label withGpu dsh --sync --gpus 1 hostname; dsh --sync -x pod,locked hostname; label noNodeStatus echo $?`);
@@ -28,7 +28,6 @@ describe('dsh --sync in a cluster', { tags: syncTags }, () => {
       withGpu: 'pod',
       noNodeStatus: '125',
     });
-    expect(stderr.match(/(?<=^dsh: running on ).*/gm)).toEqual(['locked', 'pod']);
   });
 
   test('is never chosen automatically', async () => {

@@ -42,7 +42,7 @@ describe('dsh --sync', { tags: syncTags }, () => {
       $S -q --sh 'head -c 2M /dev/urandom >out; sha256sum out >sum'; label status echo $?; label local cat out
       $S true; label nextStatus echo $?; dshctl clean pod:.; label cleanStatus echo $?`);
     expect(parseLabels(first.stdout), first.stderr).toEqual({
-      status: '1',
+      status: '122',
       local: 'old',
       nextStatus: '125',
       cleanStatus: '1',
@@ -82,7 +82,7 @@ describe('dsh --sync', { tags: syncTags }, () => {
       $S -q ln -s lying-find /usr/local/bin/find; label status echo $?; $S true; $S true
       label planted; find ~ -name evil; ls ~/outside; find . ~/.local/state -lname '..' -o -lname /home/anna -o -name ignored
       label script cat main.sh`);
-    expect(parseLabels(stdout), stderr).toEqual({ status: '1', planted: '', script: 'echo v1' });
+    expect(parseLabels(stdout), stderr).toEqual({ status: '122', planted: '', script: 'echo v1' });
     expect(stderr).toContain('skipped ../evil');
   });
 

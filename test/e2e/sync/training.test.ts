@@ -23,7 +23,7 @@ describe('the reference project on a container', {
       `cp -r ${shared}/training ~; ${project} git init -q; $S ./run.sh --steps 100 | tail -2`,
     );
     expect(first.stdout, first.stderr).toBe('saved at step 100 run finished');
-    expect(first.stderr).toMatch(/did not fetch (?=.*checkpoints\/)(?=.*data\/)(?=.*logs\/)/);
+    expect(first.stderr).toMatch(/git ignores: (?=.*checkpoints\/)(?=.*data\/)(?=.*logs\/)/);
 
     // The script saves on SIGTERM, which is what a killed job gets.
     const interrupted = await run(`${project} job=$($S --detach ./run.sh --steps 100000000)

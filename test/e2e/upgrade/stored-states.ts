@@ -126,6 +126,13 @@ const projects: Store = {
       use: `${SYNC} cat data`,
       expected: '2',
     },
+    {
+      name: 'included-path-that-was-deleted',
+      since: '64a3feec',
+      create: `echo data >.gitignore; echo 1 >data; ${SYNC} --include data true; rm data; ${SYNC} true`,
+      use: `${SYNC} cat data && echo succeeded`,
+      expected: '1 succeeded',
+    },
   ],
 };
 

@@ -5,6 +5,7 @@ import { relative } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createResultsDirectory } from '../../../src/project/copy/results-directory.ts';
 import { selectProject } from '../../../src/project/copy/selection.ts';
+import { createFilter } from '../../fixtures/path-filter.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 describe.each([
@@ -24,10 +25,10 @@ describe.each([
 
     expect(relative(cwd, path)).toBe(expected);
     expect(run('find . -name .gitignore')).toBe(`./${ignored}/.gitignore\n`);
-    const { entries, directories } = selectProject(cwd, []);
+    const { entries, directories } = selectProject(cwd, createFilter());
     const names = [...entries.map(({ name }) => name), ...directories];
     expect(names.filter((name) => name.startsWith(ignored))).toEqual([]);
-    expect(selectProject(cwd, [path]).entries.map(({ name }) => name)).toContain(
+    expect(selectProject(cwd, createFilter(expected)).entries.map(({ name }) => name)).toContain(
       `${expected}/model`,
     );
     expect(run('git init -q; git status --porcelain')).toBe('');

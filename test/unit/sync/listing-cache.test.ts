@@ -3,11 +3,13 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { openProject } from '../../../src/project/copy/identity.ts';
 import { readFileSet } from '../../../src/sync/compare/file-set.ts';
 import { ListingCache } from '../../../src/sync/node/listing-cache.ts';
 import { listWorkspace, startListing } from '../../../src/sync/node/remote-listing.ts';
 import { type ShellSession, startShellSession } from '../../../src/sync/node/shell-session.ts';
 import { reopenWorkspace } from '../../../src/sync/node/workspace.ts';
+import { createFilter } from '../../fixtures/path-filter.ts';
 import { LocalSync, type SyncOptions, useLocalSync } from '../../fixtures/local-sync.ts';
 
 const RUNS = Number(process.env['DSH_TEST_SYNC_RUNS'] ?? 25);
@@ -139,8 +141,12 @@ async function list(sync: LocalSync, lockPath: string, caller?: string) {
   using shell = await startShellSession(peer);
   const cache = new ListingCache(shell, `${sync.home}/caches/${caller}`);
   if (!caller) cache.run = (_name, script) => shell.run(script);
-  const workspace = await reopenWorkspace({ peer, shell, cache }, sync.project, lockPath);
-  const scope = readFileSet(sync.project, ['data'], ['.']);
+  const workspace = await reopenWorkspace(
+    { peer, shell, cache },
+    openProject(sync.project),
+    lockPath,
+  );
+  const scope = readFileSet(sync.project, createFilter('data'), ['.']);
   return await listWorkspace(workspace, scope, caller ? startListing(cache) : undefined);
 }
 

@@ -6,11 +6,15 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { isInTree } from '../../../src/project/files/names.ts';
+import type { PreparedWorkspace } from '../../../src/sync/protocol.ts';
 import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
 
 const RUNS = Number(process.env['DSH_TEST_SYNC_RUNS'] ?? 25);
-/** git ignores `out`. Some of these are the directories of others. */
-const NAMES = ['a', 'b', 'a/x', 'd/x', 'd/y', 'd/e/z', 'out/m', 'out/s/n'];
+/** git ignores `out` and `*.pt`. Some of these are the directories of others. */
+const NAMES = ['a', 'b', 'a/x', 'd/x', 'd/y', 'd/e/z', 'out/m', 'out/s/n', 'c.pt', 'd/w.pt'];
+/** For each ignore rule, what `--include` calls it, and the names that it hides. */
+const RULES = { out: /^out(?:\/|$)/, '*.pt': /\.pt$/ };
 
 /** The scripts, for a name that is to be written, one that exists, and one that has never been used. */
 const scripts = {
@@ -50,7 +54,9 @@ const steps = fc.record({
   edits: operations,
   command: operations,
   node: fc.constantFrom('one', 'two'),
-  includes: fc.constantFrom(false, false, false, true),
+  /** What the user answers if dsh asks about a rule. */
+  includes: fc.boolean(),
+  isRenamed: fc.constantFrom(false, false, false, true),
   /** Whose cached listings get damaged while the command runs. */
   damaged: fc.constantFrom('nobody', 'caller', 'node'),
 });
@@ -64,29 +70,55 @@ function makeRoom(name: string): string {
 
 class World extends LocalSync {
   readonly twin = `${this.home}/twin`;
-  isIncluded = false;
+  root = this.project;
+  readonly answers = new Map<string, 'included' | 'left out'>();
   #serial = 0;
 
   constructor() {
     super();
     fs.mkdirSync(this.twin);
-    for (const root of [this.project, this.twin]) this.shell('echo /out/ >.gitignore', root);
+    for (const root of [this.project, this.twin]) {
+      this.shell("printf '/out\\n*.pt\\n' >.gitignore", root);
+    }
+  }
+
+  rename(): void {
+    fs.renameSync(this.root, `${this.root}-renamed`);
+    this.root += '-renamed';
+  }
+
+  /** Returns the user's answer about the rule that hides a name, if one does. */
+  findAnswer(name: string) {
+    const rule = Object.entries(RULES).find(([, pattern]) => pattern.test(name))?.[0];
+    return rule === undefined ? 'copied' : this.answers.get(rule);
+  }
+
+  /** Decides about the rules that a message names, and returns the options of the next command. */
+  answer(message: string, includes: boolean): string[] {
+    const list = /git ignores: (.*?);/.exec(message)![1]!;
+    const rules = Object.keys(RULES).filter((rule) => list.includes(rule));
+    for (const rule of rules) {
+      expect(this.answers.has(rule), `${rule} is asked about once`).toBe(false);
+      this.answers.set(rule, includes ? 'included' : 'left out');
+    }
+    if (!includes) this.uninclude('--ignored', this.root);
+    return includes ? rules : [];
   }
 
   /** Performs operations in the twin and in `root`, which is the project or a workspace. */
   perform(list: Step['edits'], root: string): void {
-    const isLocal = root === this.project;
     for (const { type, index } of list) {
       this.#serial += 1;
-      // A command cannot use the ignored files, and the user's deletion of `out` would end its inclusion.
-      const mayUse = (name: string) => isLocal || this.isIncluded || !name.startsWith('out');
-      const entries = listEntries(this.twin).filter(
-        ({ name }) => mayUse(name) && name !== '.gitignore' && !(isLocal && name === 'out'),
+      // Each machine has files of its own where they are left out, so only writing those is the same.
+      const isUsable = (name: string) => this.findAnswer(name) !== 'left out';
+      const all = listEntries(this.twin).filter(({ name }) => name !== '.gitignore');
+      const entries = all.filter(({ name }) =>
+        all.every((each) => !isInTree(each.name, name) || isUsable(each.name)),
       );
       const pick = (names: readonly string[]) => names[index % names.length];
       const file = pick(entries.filter(({ stats }) => stats.isFile()).map(({ name }) => name));
       const entry = pick(entries.map(({ name }) => name));
-      const operands = { target: pick(NAMES.filter(mayUse))!, unused: `n${this.#serial}`, index };
+      const operands = { target: pick(NAMES)!, unused: `n${this.#serial}`, index };
       const script = scripts[file && entry ? type : 'write']({
         ...operands,
         file: file!,
@@ -104,9 +136,11 @@ class World extends LocalSync {
 
   /** Describes the copied set: each name with its contents, and for a file, how many others are older. */
   describe(root: string): string[] {
-    const entries = listEntries(root).filter(
-      ({ name }) => this.isIncluded || !name.startsWith('out'),
-    );
+    const kept = listEntries(root).filter(({ name }) => this.findAnswer(name) !== 'left out');
+    // A directory that is ignored, or may have files that are left out, counts through its contents.
+    const isOptional = (name: string) =>
+      this.findAnswer(name) === undefined || this.answers.get('*.pt') === 'left out';
+    const entries = kept.filter(({ name, stats }) => !stats.isDirectory() || !isOptional(name));
     const files = entries.filter(({ stats }) => stats.isFile());
     return entries.map(({ name, stats }) => {
       if (stats.isDirectory()) return `${name}/`;
@@ -127,21 +161,39 @@ function listEntries(root: string, prefix = ''): { name: string; stats: fs.BigIn
   });
 }
 
+/** Prepares a command, and answers dsh's question if it refuses. */
+async function prepare(world: World, { node, includes }: Step): Promise<PreparedWorkspace> {
+  const options = { node, directory: world.root };
+  try {
+    return await world.request(options);
+  } catch (error) {
+    const includedPaths = world.answer((error as Error).message, includes);
+    return await world.request({ ...options, includedPaths });
+  }
+}
+
 async function runStep(world: World, step: Step): Promise<void> {
-  const { edits, command, node, includes, damaged } = step;
-  world.perform(edits, world.project);
-  world.isIncluded ||= includes;
-  const options = { node, includedPaths: includes ? ['out'] : [] };
-  const prepared = await world.request(options);
+  const { edits, command, node, includes, damaged, isRenamed } = step;
+  if (isRenamed) world.rename();
+  world.perform(edits, world.root);
+  const prepared = await prepare(world, step);
   expect(world.describe(prepared.directory), 'what the command sees').toEqual(
     world.describe(world.twin),
   );
 
   world.perform(command, prepared.directory);
   if (damaged === 'caller') world.damageListings();
-  if (damaged === 'node') world.shell('find ~/nodes -name "listing.*" -exec truncate -s -5 {} +');
-  await world.request({ ...options, prepared });
-  expect(world.describe(world.project), 'what it leaves').toEqual(world.describe(world.twin));
+  if (damaged === 'node') {
+    world.shell('find nodes -name "listing.*" -exec truncate -s -5 {} +', world.home);
+  }
+  await world.request({ node, prepared });
+  const [failure] = world.failures.splice(0);
+  if (failure !== undefined) {
+    const includedPaths = world.answer(failure, includes);
+    const options = { node, directory: world.root, includedPaths };
+    await world.request({ node, prepared: await world.request(options) });
+  }
+  expect(world.describe(world.root), 'what it leaves').toEqual(world.describe(world.twin));
   expect(world.failures).toEqual([]);
 }
 
@@ -149,7 +201,7 @@ useLocalSync();
 
 const options = { tags: ['slow', 'rsync'], timeout: 120_000 + RUNS * 20_000 };
 
-test('the copied set ends up as after local runs', options, async () => {
+test('the project ends up as after local runs, except for what is left out', options, async () => {
   const histories = fc.array(steps, { minLength: 3, maxLength: 10, size: 'max' });
   const property = fc.property(histories, async (history) => {
     const world = new World();

@@ -76,7 +76,8 @@ class World extends LocalSync {
     const prepared = type === 'collect' ? this.#prepared : undefined;
     try {
       crash.changesLeft = changesLeft;
-      this.#prepared = await this.request({ prepared, wrapShell: countScripts });
+      // A job's task runs whatever git has come to ignore.
+      this.#prepared = await this.request({ prepared, jobId: '1', wrapShell: countScripts });
       this.node = this.#prepared.directory;
     } catch (error) {
       if (crash.changesLeft < 0) return 'killed';

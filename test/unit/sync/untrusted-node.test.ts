@@ -15,6 +15,7 @@ function createProject(script = ':'): LocalSync {
     `mkdir d; echo .env >.gitignore; echo key >d/.gitignore; echo secret | tee .env >d/key`,
   );
   sync.shell(script);
+  sync.uninclude('--ignored');
   sync.replaceProgram('git', 'case "$*" in *" status "*) ;; *) git "$@" ;; esac');
   return sync;
 }
@@ -101,10 +102,7 @@ describe('a result never widens the set', options, () => {
     sync.shell('ln -s . out', directory);
     expect(await sync.run('grep -Rs secret d out/d || :')).toBe('');
     await expect(sync.request(included)).rejects.toThrow('the path contains a symbolic link');
-    await sync.run(':');
-    expect(sync.notices.at(-1)).toMatch(
-      /^out\/d is no longer included, because it now leads through a link/,
-    );
+    await expect(sync.request()).rejects.toThrow('now leads through a symbolic link');
   });
 });
 

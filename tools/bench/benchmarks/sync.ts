@@ -17,7 +17,8 @@ const RSYNC = `rsync -az -e '${SSH}' --exclude={/.git,/build}`;
 /** A workload with 1,600 files, of which one is edited and compiled. */
 const edit: Workload = {
   setup: `${workloads.tar.setup}; tar xf t.tar; rm t.tar; mkdir build; echo /build >.gitignore
-    printf '#include <stdio.h>\\nint main(void) { return puts("a"); }\\n' >a.c; git init -q; git add .`,
+    printf '#include <stdio.h>\\nint main(void) { return puts("a"); }\\n' >a.c; git init -q; git add .
+    dshctl uninclude build >/dev/null`,
   reset: 'echo "int v$RANDOM$RANDOM;" >>a.c',
   command: 'gcc -c a.c -o build/a.o && tail -n 1 a.c',
   check: '[ "$(cat)" = "$(tail -n 1 a.c)" ]',

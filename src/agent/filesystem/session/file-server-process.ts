@@ -8,6 +8,7 @@ import { closeSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { ForwardingError } from '../../../core/wire/forwarding-error.ts';
 import type { ControlCommand, eventKinds } from '../../../core/wire/file-server.ts';
+import { trackLastLine } from '../../../os/processes/child-exit.ts';
 import { tryLoadAddon } from '../../sockets/addon.ts';
 import {
   type BoundSocket,
@@ -18,7 +19,7 @@ import { formatDuration } from '../../../core/text/quantity.ts';
 import { createLineSplitter } from '../../../os/streams/line-splitter.ts';
 import { createLineWriter } from '../../../os/streams/line-writer.ts';
 import { succeedsWithin } from '../../timeout.ts';
-import { trackLastLine, spawnWithPipes } from '../../transport/ssh.ts';
+import { spawnWithPipes } from '../../transport/ssh.ts';
 
 /** Something that the file server reports about a command. */
 export interface FileEvent {

@@ -17,11 +17,19 @@ export const fileSet: SyncCase[] = [
     { fetched: 'b', sent: 'a' },
   ],
   [
-    'ignored files stay, and are named once',
-    `mkdir results; echo local >results/mine
-    label sent $S --sh 'ls results; echo r >results/r'; label remote $S cat results/r; label localFiles ls results`,
-    { sent: '', remote: 'r', localFiles: 'mine' },
-    /^.*copying.*\n.*what git ignores: results\/;.*\n.*not fetch results\/ from pod,.*; to fetch it, run this, .*\n$/,
+    'ignored files need a decision',
+    `mkdir results; echo local >results/mine; $S true; label refusedStatus echo $?; dshctl uninclude --ignored >&2
+    label sent $S --sh 'ls results; echo r >results/r'; label remote $S cat results/r; label localFiles ls results
+    $S --sh 'mkdir build; touch build/o'; label status echo $?; $S --sh 'exit 3'; label failedStatus echo $?`,
+    {
+      refusedStatus: '125',
+      sent: '',
+      remote: 'r',
+      localFiles: 'mine',
+      status: '122',
+      failedStatus: '3',
+    },
+    /^.*ignores: results\/ \(6B\);.*\nleft out.*\n.*copying.*\n(?:.*results that git ignores: build\/;.*\n){2}$/,
   ],
   [
     'the named command gets them',
@@ -33,29 +41,29 @@ export const fileSet: SyncCase[] = [
     'a directory that ignores itself',
     `$S --sh 'mkdir .venv e; echo "*" >.venv/.gitignore; touch .venv/x'; ls -A`,
     '.git .gitignore e main.sh',
-    /did not fetch \.venv\/ from pod,/,
+    /git ignores: \.venv\/;/,
   ],
   [
     "the caller's other ignore rules",
     `echo '*.pt' >.git/info/exclude; $S touch a.pt b; ls`,
     'b main.sh',
-    /did not fetch a\.pt from/,
+    /git ignores: \*\.pt \(a\.pt\);/,
   ],
   [
     'a tracked file in an ignored directory',
     `mkdir results; echo 1 >results/kept; git add -f results
     $S --sh 'echo 2 >>results/kept; mkdir results/d; touch results/d/x'; label files ls results; label kept cat results/kept`,
     { files: 'kept', kept: '1 2' },
-    /did not fetch results\/d\/ from/,
+    /git ignores: results\/ \(results\/d\/\);/,
   ],
   [
     'a repository that the command creates',
     `$S --sh 'git init -q sub; cd sub; echo o >.gitignore; touch o c'; label status echo $?; label files ls -A sub`,
-    { status: '0', files: '.gitignore c' },
+    { status: '122', files: '.gitignore c' },
   ],
   [
     'a submodule',
-    `git init -q sub; echo o >sub/.gitignore; mkdir sub/build; echo 1 >sub/build/c; touch sub/o
+    `git init -q sub; echo o >sub/.gitignore; mkdir sub/build; echo 1 >sub/build/c; touch sub/o; dshctl uninclude --ignored >&2
     label sent $S --sh 'ls sub; echo 2 >sub/build/c'; label result cat sub/build/c`,
     { sent: 'build', result: '2' },
   ],
@@ -73,7 +81,7 @@ export const fileSet: SyncCase[] = [
   ],
   [
     'leaving the set is no deletion',
-    `$S --sh 'mkdir ck; echo 1 >ck/a; echo 2 >b'; printf 'ck\\nb\\n' >>.gitignore
+    `$S --sh 'mkdir ck; echo 1 >ck/a; echo 2 >b'; dshctl uninclude ck b >&2
     rm -r ck; label remote $S cat ck/a b; label remoteAgain $S cat ck/a b; label localFiles ls`,
     { remote: '1 2', remoteAgain: '1 2', localFiles: 'b main.sh' },
   ],
@@ -81,15 +89,15 @@ export const fileSet: SyncCase[] = [
     'protected files go neither way',
     `echo a >krb5cc_a; label sent $S --sh 'ls; echo b >krb5cc_b; echo c >out'; label status echo $?
     label localFiles ls; label conflicts cat $(conflicts)/*`,
-    { sent: 'main.sh', status: '1', localFiles: 'krb5cc_a main.sh out', conflicts: 'b' },
+    { sent: 'main.sh', status: '122', localFiles: 'krb5cc_a main.sh out', conflicts: 'b' },
     /skipped .*krb5cc_a, which is protected/,
   ],
   [
     'the size limit applies both ways',
     `export DSH_SNAPSHOT_LIMIT=1M; head -c 2M /dev/zero >big; $S true; label sendStatus echo $?; rm big
     $S --sh 'head -c 2M /dev/zero >big'; label fetchStatus echo $?; label localFiles ls
-    echo big >>.gitignore; label remoteFile $S ls big`,
-    { sendStatus: '125', fetchStatus: '1', localFiles: 'main.sh', remoteFile: 'big' },
+    dshctl uninclude big >&2; label remoteFile $S ls big`,
+    { sendStatus: '125', fetchStatus: '122', localFiles: 'main.sh', remoteFile: 'big' },
     /project has 2MiB[^]*output has 2MiB/,
   ],
   [
@@ -109,7 +117,7 @@ export const fileSet: SyncCase[] = [
     'a directory that is read-only or unreadable on the node',
     `mkdir d e; echo 1 | tee d/f >e/f; S='dsh --sync -H locked'; $S --sh 'chmod a-w d; touch e/g'
     echo 2 >d/f; label sent $S cat d/f; $S chmod 0 e; label unreadableStatus echo $?; $S chmod 700 e; label files ls e`,
-    { sent: '2', unreadableStatus: '1', files: 'f g' },
+    { sent: '2', unreadableStatus: '122', files: 'f g' },
   ],
 ];
 

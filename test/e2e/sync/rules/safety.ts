@@ -17,7 +17,7 @@ export const safety: SyncCase[] = [
     label local cat e f; label newFile ls g; label conflicts cat $(conflicts)/{e,f,g}
     label remote $S cat e f; label remoteFiles $S ls`,
     {
-      status: '1',
+      status: '122',
       local: 'mine old',
       newFile: '',
       conflicts: 'theirs theirs theirs',
@@ -50,14 +50,14 @@ export const safety: SyncCase[] = [
     'a name that rsync cannot fetch',
     String.raw`echo old >a; $S --sh 'echo new | tee a >"a\[1]"'; label status echo $?
     label result cat a; $S true; label nextStatus echo $?`,
-    { status: '1', result: 'new', nextStatus: '0' },
+    { status: '122', result: 'new', nextStatus: '0' },
     /skipped a\\\[1\]: rsync cannot fetch that name/,
   ],
   [
     'a path beyond PATH_MAX',
     `$S bash -c 'echo ok >a; for i in {1..25}; do d=$(printf %0200d 0); mkdir $d; cd $d; touch f; done'
     label status echo $?; label result cat a; $S true; label nextStatus echo $?`,
-    { status: '1', result: 'ok', nextStatus: '0' },
+    { status: '122', result: 'ok', nextStatus: '0' },
     /rsync cannot fetch that name/,
   ],
   [
@@ -69,7 +69,7 @@ export const safety: SyncCase[] = [
   [
     'Ctrl-C',
     `set -m; start 'trap "echo saved >ck; exit 1" INT'; kill -INT $pid; wait $pid; label status echo $?; label checkpoint cat ck`,
-    { status: '1', checkpoint: 'saved' },
+    { status: '122', checkpoint: 'saved' },
   ],
   [
     'a signal that kills the command while its output is stalled',
@@ -115,15 +115,15 @@ export const safety: SyncCase[] = [
   ],
   [
     'an included path that is deleted locally',
-    `$S --include results --sh 'mkdir results; echo 1 >results/r'; git clean -qfdX; label remoteFiles $S ls results; label localFiles ls
-    $S --include results true; label fetchedAgain cat results/r; label nextOutput $S true 2>&1`,
-    { remoteFiles: 'r', localFiles: 'main.sh', fetchedAgain: '1', nextOutput: '' },
-    /results is no longer included[^]*restoring deleted files.*results\/r/,
+    `$S --include results --sh 'mkdir results; echo 1 >results/r'; git clean -qfdX; label remoteFiles $S ls
+    label trash on_pod 'cat ../../trash/*/results/r'; label nextOutput $S true 2>&1`,
+    { remoteFiles: 'main.sh', trash: '1', nextOutput: '' },
+    /moved results\/r .* to the trash at pod:/,
   ],
   [
     'a file that is deleted during a conflict',
     `echo 1 >f; start 'echo 2 >f'; rm f; label status finish; label remoteFiles $S ls; label conflict cat $(conflicts)/f`,
-    { status: '1', remoteFiles: 'main.sh', conflict: '2' },
+    { status: '122', remoteFiles: 'main.sh', conflict: '2' },
   ],
   [
     'a link that takes the place of a directory',
@@ -152,7 +152,7 @@ export const sequences: SyncCase[] = [
     'make after a conflict in another file',
     `${OUTPUT_RULES}; echo v1 >src; $S make; echo v2 >src; start 'make; echo theirs >notes'
     echo mine >notes; label status finish; $S make; label remote $S cat out`,
-    { status: '1', remote: 'v2' },
+    { status: '122', remote: 'v2' },
   ],
   [
     'a killed run that is resumed on another node keeps its SQLite rows',
@@ -174,23 +174,22 @@ export const sequences: SyncCase[] = [
     { sent: 'new', fetched: '9000' },
   ],
   [
-    'the named command ends an inclusion',
-    `$S --include results --sh 'mkdir results; echo 1 >results/r' 2>~/notice; label listed; dshctl uninclude | grep -c $PWD
-    eval "$(grep -o 'dshctl uninclude .*' ~/notice)" >&2; $S --sh 'echo 2 >results/r'; label local cat results/r
-    dshctl uninclude results; label repeatedStatus echo $?`,
-    { listed: '1', local: '1', repeatedStatus: '1' },
-    /results is no longer included; the nodes keep their files[^]*your results\/ may be out of date.*\n.*results is not included/,
+    'dshctl uninclude ends an inclusion',
+    `$S --include results --sh 'mkdir results; echo 1 >results/r'; label listed; dshctl uninclude | grep -c $PWD
+    dshctl uninclude results >&2; $S --sh 'echo 2 >results/r'; label status echo $?; label local cat results/r
+    label stillListed; dshctl uninclude | grep -c $PWD`,
+    { listed: '1', status: '0', local: '1', stillListed: '0' },
   ],
   [
     'the named command continues from the real run instead of a local trial',
-    `mkdir results; echo 5 >results/last; $S --sh 'echo 9000 >results/last'; $S --include results true 2>~/notice
+    `mkdir results; echo 5 >results/last; dshctl uninclude results >&2; $S --sh 'echo 9000 >results/last'; $S --include results true 2>~/notice
     eval "$(grep -o 'dshctl accept .*' ~/notice)" >&2; label status echo $?; label remote $S cat results/last
     label trash cat ~/.local/state/dsh/trash/$(basename $PWD)-*/results/last; dshctl accept .; label repeatedStatus echo $?`,
     { status: '0', remote: '9000', trash: '5', repeatedStatus: '1' },
   ],
   [
     'without that, the next command names the real run',
-    `mkdir results; echo 5 >results/last; $S --sh 'echo 9000 >results/last'; $S --include results true
+    `mkdir results; echo 5 >results/last; dshctl uninclude results >&2; $S --sh 'echo 9000 >results/last'; $S --include results true
     label remote $S cat results/last 2>~/notice; label conflict cat $(grep -oP '(?<=results are in )[^;]+' ~/notice)/results/last`,
     { remote: '5', conflict: '9000' },
   ],
@@ -269,7 +268,7 @@ export const concurrency: SyncCase[] = [
     'refuse to overwrite it',
     `start 'exec 3>log; echo 1 >&3' 'echo 2 >&3'; $S true; echo mine >log; $S true; label status echo $?
     label writerStatus finish; label local cat log; label conflict cat $(conflicts)/log`,
-    { status: '125', writerStatus: '1', local: 'mine', conflict: '1 2' },
+    { status: '125', writerStatus: '122', local: 'mine', conflict: '1 2' },
     /a running command is writing log/,
   ],
   [
@@ -288,14 +287,14 @@ export const concurrency: SyncCase[] = [
     'leave a conflict to the command that has caused it',
     `start 'echo theirs >e' 'cp e f'; echo mine >e; $S true; label status echo $?
     label writerStatus finish; label local cat e; label conflict cat $(conflicts)/f`,
-    { status: '125', writerStatus: '1', local: 'mine', conflict: 'theirs' },
+    { status: '125', writerStatus: '122', local: 'mine', conflict: 'theirs' },
   ],
   [
     'all report a conflict that sets their results aside',
     `start :
     { until on_pod 'test -e ready'; do :; done; echo mine >e; echo; } | $S --sh 'echo again >e; touch ready; read x'
     label secondStatus echo $?; label firstStatus finish`,
-    { secondStatus: '1', firstStatus: '1' },
+    { secondStatus: '122', firstStatus: '122' },
   ],
   [
     'do not miss a write to a memory map',

@@ -20,6 +20,7 @@ test.each([
   (login, own, hasEnvironment, name, expected) => {
     const caller = {
       variables: [own],
+      softwareNames: hasEnvironment ? ['VIRTUAL_ENV'] : [],
       searchPath: { userDirectories: [], systemDirectories: [] },
       moves: [['/app', '/jobs/1/app']] as const,
       hasEnvironment,

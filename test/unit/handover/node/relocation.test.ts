@@ -1,7 +1,8 @@
 /** Tests which texts count as paths into the project, and how an environment's files are rewritten. */
-import { linkSync, readFileSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
+import { linkSync, mkdirSync, readFileSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { relocate, relocateEnvironment } from '../../../../src/handover/node/relocation.ts';
+import { relocateEnvironment } from '../../../../src/handover/node/relocation.ts';
+import { createMoves, relocate } from '../../../../src/project/copy/relocation.ts';
 import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.ts';
 
 test.each([
@@ -17,10 +18,34 @@ test.each([
   ['file://localhost/data/x', 'file://localhost/copy/x'],
   ['s3://bucket/x,/data/x', 's3://bucket/x,/copy/x'],
   ['postgresql://db/app?sslrootcert=/data/x', 'postgresql://db/app?sslrootcert=/copy/x'],
+  ['anna@backup:/data/out', 'anna@backup:/data/out'],
+  ['scp /data/a backup:/data/', 'scp /copy/a backup:/data/'],
+  ["DEST='[::1]:/data'", "DEST='[::1]:/data'"],
+  ['hdfs:///data/x', 'hdfs:///data/x'],
+  ['git+file:///data', 'git+file:///copy'],
+  ['file:/data/x', 'file:/copy/x'],
+  ['PYTHONPATH=lib:/data/src', 'PYTHONPATH=lib:/copy/src'],
+  ['java -cp .:/data/a.jar', 'java -cp .:/copy/a.jar'],
+  ['-javaagent:/data/a.jar', '-javaagent:/copy/a.jar'],
+  ['-v /data:/mnt', '-v /copy:/mnt'],
   ['/database', '/database'],
   ['/data-old/x /data.bak', '/data-old/x /data.bak'],
 ])('%s becomes %s', (text, expected) => {
   expect(relocate(text, [['/data', '/copy']])).toBe(expected);
+});
+
+test.each([
+  ['/my app/x', '/copy/x'],
+  ['/my\\ app/x', '/copy/x'],
+  ['/my app and more', '/copy and more'],
+  ['/my app (2)/x', '/my app (2)/x'],
+  ['/my\\ app\\ \\(2\\)/x', '/my\\ app\\ \\(2\\)/x'],
+  ['/my app,old', '/my app,old'],
+])('beside its neighbors, %s becomes %s', (text, expected) => {
+  const parent = createTemporaryDirectory();
+  for (const name of ['my app', 'my app (2)', 'my app,old']) mkdirSync(`${parent}/${name}`);
+  const moves = createMoves([`${parent}/my app`], `${parent}/copy`);
+  expect(relocate(parent + text, moves)).toBe(parent + expected);
 });
 
 test('the longest path wins', () => {

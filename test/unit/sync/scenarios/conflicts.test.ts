@@ -40,7 +40,6 @@ describe('after a conflict', options, () => {
     const sync = await createConflict();
     if (count > 0) await sync.run(':');
     expect(await accept(sync)).toEqual([
-      expect.stringMatching(/^notice: you changed mine after the command started/),
       expect.stringMatching(/^notice: moved your version of /),
       expect.stringMatching(/^warning: kept your changes to mine,/),
     ]);

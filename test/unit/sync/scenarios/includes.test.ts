@@ -9,19 +9,12 @@ useLocalSync();
 const INCLUDE = { includedPaths: ['out'] };
 
 describe('an included path', options, () => {
-  test('is announced once, and with its size on another node', async () => {
+  test('reaches every node without a message', async () => {
     const sync = createProject('mkdir out; echo data >out/a');
     await sync.run(':', INCLUDE);
-    expect(takeMessages(sync)).toMatch(
-      /^out stays included .*: dshctl uninclude \/\S+\/project\/out\n/,
-    );
-    await sync.run(':', INCLUDE);
-    await sync.run(':');
-    expect(takeMessages(sync)).toBe('');
     expect(await sync.run('cat out/a', { node: 'two' })).toBe('data');
-    expect(takeMessages(sync)).toMatch(/also copying out \(5B\) to two, .*uninclude PATH$/);
-    await sync.run(':', { node: 'two' });
-    expect(takeMessages(sync)).toBe('');
+    expect(takeMessages(sync)).toMatch(/^copying .* on one;.*\ncopying .* on two;.*$/);
+    expect(sync.uninclude('')).toBe(`${sync.project}/out`);
   });
 
   test('reaches an untrusted host only after a command for that host has named it', async () => {
@@ -50,53 +43,65 @@ describe('an included path', options, () => {
     expect(sync.shell('grep -r .', trash)).toBe('out/d/a:1');
   });
 
-  test('ends when it disappears, and every node keeps its files for the next time', async () => {
+  test.for(['rm -r out', 'git clean -qfdx'])(
+    "moves to each node's trash after %s, and stays included",
+    async (removal) => {
+      const sync = createProject();
+      await sync.run('mkdir out; echo 1 >out/a', INCLUDE);
+      await sync.run(':', { node: 'two' });
+      sync.shell(removal);
+      for (const node of ['one', 'two']) {
+        const remote = await sync.run('label files ls; label trash cat ../../trash/*/out/a', {
+          node,
+        });
+        expect(parseLabels(remote)).toEqual({ files: '', trash: '1' });
+      }
+      await sync.run('mkdir out; echo 2 >out/b');
+      expect(sync.shell('cat out/*')).toBe('2');
+    },
+  );
+
+  test('is fetched again if it was deleted while it was left out', async () => {
     const sync = createProject();
     await sync.run('mkdir out; echo 1 >out/a', INCLUDE);
-    await sync.run(':', { node: 'two' });
+    sync.uninclude('out');
     sync.shell('rm -r out');
-    takeMessages(sync);
-    expect(await sync.run('cat out/a; echo 2 >out/b')).toBe('1');
-    expect(takeMessages(sync)).toMatch(
-      /^out is no longer included.*\n.*did not fetch out\/ from one,/,
-    );
-    expect(sync.shell('ls')).toBe('');
-
-    await sync.run(':', { node: 'three', ...INCLUDE });
-    await sync.run(':', { node: 'two' });
-    expect(sync.shell('cat out/*')).toBe('1');
-  });
-
-  test('stays on the node if its ignore rule disappears too', async () => {
-    const sync = createProject();
-    await sync.run('mkdir out; echo 1 >out/a', INCLUDE);
-    sync.shell('git clean -qfdx');
-    for (const command of [':', ':']) await sync.run(command);
-    expect({ localFiles: sync.shell('ls'), remote: await sync.run('cat out/a') }).toEqual({
-      localFiles: '',
-      remote: '1',
-    });
+    expect(await sync.run('cat out/a')).toBe('1');
     await sync.run(':', INCLUDE);
     expect(sync.shell('cat out/a')).toBe('1');
   });
 
-  test("that has ended still protects a deleted file with the node's trash", async () => {
-    const sync = createProject();
-    await sync.run('mkdir out; echo 1 >out/a', INCLUDE);
-    sync.shell('git clean -qfdx');
-    await sync.run(':');
-    sync.shell('mkdir out');
-    const remote = await sync.run('label files ls out; label trash cat ../../trash/*/out/a');
-    expect(parseLabels(remote)).toEqual({ files: '', trash: '1' });
+  test('stops the command once it has become a link', async () => {
+    const sync = createProject('mkdir out');
+    await sync.run(':', INCLUDE);
+    sync.shell('rmdir out; ln -s .. out');
+    await expect(sync.run(':')).rejects.toThrow(/symbolic link.* dshctl uninclude out$/);
   });
 
-  test('that is included again does not bring back what a command then removes', async () => {
-    const sync = createProject('mkdir out; echo 1 >out/a');
-    for (const node of ['one', 'two']) await sync.run(':', { node, ...INCLUDE });
-    sync.shell('rm -r out');
-    await sync.run('rm -r out', INCLUDE);
-    const remote = await sync.run('ls', { node: 'two', ...INCLUDE });
-    expect({ remote, local: sync.shell('ls') }).toEqual({ remote: '', local: '' });
+  test.for([
+    ["'*.pt'", ['*.pt'], 'a.pt out/.d/c.pt out/b.pt src/e.pt'],
+    ["'./*.pt'", ['./*.pt'], 'a.pt'],
+    ["'out/*.pt'", ['out/*.pt'], 'out/b.pt'],
+    ["'*.{pt,log}'", ['*.{pt,log}'], 'a.pt out/.d/c.pt out/b.pt out/log.log src/e.pt'],
+  ] as const)('may be the pattern %s, in both directions', async ([, includedPaths, expected]) => {
+    const sync = createProject("printf '*.pt\\nnode_modules\\ncache\\n' >>.gitignore");
+    const files = 'a.pt out/b.pt out/.d/c.pt out/log.log src/e.pt node_modules/f.pt cache/g.pt';
+    const list = "find . -name '*.pt' -o -name '*.log' | cut -c3- | LC_ALL=C sort | xargs";
+    await sync.run(`mkdir -p out/.d src node_modules cache; touch ${files} cache/CACHEDIR.TAG`, {
+      includedPaths,
+    });
+    sync.uninclude('--ignored');
+    expect(sync.shell(list)).toBe(expected);
+    sync.shell(
+      'mkdir -p node_modules cache; touch node_modules/x.pt cache/x.pt cache/CACHEDIR.TAG',
+    );
+    expect(await sync.run(list, { node: 'two' })).toBe(expected);
+  });
+
+  test('is no pattern if a file has that name', async () => {
+    const sync = createProject("mkdir -p 'out/[a]' out/a; touch 'out/[a]/1' out/a/2");
+    sync.uninclude('--ignored');
+    expect(await sync.run('find out -type f', { includedPaths: ['out/[a]'] })).toBe('out/[a]/1');
   });
 
   test('outlasts its removal by a command, and may be created later', async () => {
@@ -106,9 +111,7 @@ describe('an included path', options, () => {
       await sync.run(command);
     }
     expect(sync.shell('ls out')).toBe('b');
-    expect(takeMessages(sync).match(/no longer included|has no file or directory/g)).toHaveLength(
-      1,
-    );
+    expect(takeMessages(sync).match(/has no file or directory/g)).toHaveLength(1);
   });
 
   test('is exempt from the size limit, and arrives although the rest exceeds it', async ({

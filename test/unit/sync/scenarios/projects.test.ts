@@ -22,6 +22,7 @@ describe('a project', options, () => {
     const sync = createProject(`rm -rf .git .gitignore; echo 1 >.env
       for top in a deep/b; do git init -q $top; echo .env >$top/.gitignore; echo 1 | tee $top/.env >$top/main; done
       git init -q hidden; echo '*' >hidden/.git/info/exclude; echo 1 >hidden/data`);
+    sync.uninclude('--ignored');
     const list =
       'find . -name .git -prune -o -type f ! -name .gitignore -print | LC_ALL=C sort | xargs';
     expect(await sync.run(list)).toBe('./.env ./a/main ./deep/b/main');

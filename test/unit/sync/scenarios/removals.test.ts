@@ -95,6 +95,7 @@ describe('removals', options, () => {
   test('take a package with its bytecode, but no directory with ignored files', async () => {
     const sync = createProject('mkdir -p p/__pycache__ d; touch p/a p/__pycache__/a d/a d/x.o');
     sync.shell("echo '*.o' >>.gitignore");
+    sync.uninclude('--ignored');
     await sync.run('rm -r p d');
     expect(sync.shell('find * | xargs')).toBe('d d/x.o');
   });

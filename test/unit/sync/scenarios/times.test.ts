@@ -1,4 +1,5 @@
 /** Tests `dsh --sync` without a network: the order of modification times, with the real make. */
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { useLocalSync } from '../../../fixtures/local-sync.ts';
 import {
@@ -14,15 +15,53 @@ useLocalSync();
 const MAKEFILE = String.raw`printf 'o: i\n\t@cp i o\n' >Makefile`;
 
 describe('times', options, () => {
-  test('an edit during a command is newer than its results on the node, and is named', async () => {
+  test('an edit during a command is newer than its results, on both sides', async () => {
     const sync = createProject(`${MAKEFILE}; echo 1 >i; touch log linked`);
     const outputFiles = [sync.shell('stat -c "%d %i" log')];
     const prepared = await sync.request();
     sync.shell('make', prepared.directory);
     sync.shell('sleep 0.02; echo 2 | tee i >>log; chmod 600 linked');
     await sync.request({ prepared, outputFiles });
-    expect(takeMessages(sync)).toMatch(/you changed i after the command started.*; touch/);
+    expect(sync.shell('ls -t i o linked log | xargs')).toBe('i o log linked');
+    expect(sync.shell('make -q || echo outdated')).toBe('outdated');
     expect(await sync.run(':').then(() => sync.run('make -s; cat o'))).toBe('2');
+  });
+
+  test('an edit of a file that is no longer copied keeps its time', async () => {
+    const sync = createProject('echo 1 >input');
+    await sync.run(':');
+    sync.uninclude('input');
+    await runDuring(sync, 'touch result', 'echo 2 >input; touch -d 2001-01-01 input');
+    expect(sync.shell('date -r input +%Y')).toBe('2001');
+  });
+
+  test('a directory works as a target, wherever make runs', async () => {
+    const rule = String.raw`site: in\n\t@mkdir -p site; cp in site/x; touch site; echo built\n`;
+    const history = fc.array(fc.tuple(fc.boolean(), fc.constantFrom('local', 'one', 'two')), {
+      minLength: 6,
+      maxLength: 10,
+    });
+    const property = fc.property(history, async (steps) => {
+      const sync = createProject(`printf '${rule}' >Makefile`);
+      for (const [at, [edits, node]] of steps.entries()) {
+        const isEdited = edits || at === 0;
+        if (isEdited) sync.shell(`sleep 0.02; echo ${at} >in; sleep 0.02`);
+        const output =
+          node === 'local' ? sync.shell('make -s') : await sync.run('make -s', { node });
+        expect(output).toBe(isEdited ? 'built' : '');
+        expect(sync.shell('cat site/x')).toBe(sync.shell('cat in'));
+      }
+    });
+    await fc.assert(property, { numRuns: 4, endOnFailure: true });
+  });
+
+  test('copying into a directory does not change its time', async () => {
+    const sync = createProject('mkdir d e; echo 1 >d/a; sleep 0.02; touch b');
+    const before = sync.shell('stat -c %y d e');
+    expect(await sync.run('echo 2 >>d/a; ls -dt b d | xargs')).toBe('b d');
+    expect(sync.shell('stat -c %y d e')).toBe(before);
+    sync.shell('echo 3 >>d/a');
+    expect(await sync.run('ls -dt b d | xargs; test e -ot b')).toBe('b d');
   });
 
   test('a new directory keeps its time', async () => {

@@ -1,22 +1,29 @@
-/** Runs the program in `src/sync` and relays what it reports. */
+/** Runs the program (`main.ts`) for the agent and the job service, which must never block on a file. */
 import type { Socket } from 'node:net';
-import { cleanText } from '../../core/text/clean-text.ts';
-import { orUndefined } from '../../core/result.ts';
-import { installationRoot } from '../../installation/installation.ts';
-import { findNativeProgram } from '../../os/native-programs.ts';
-import { startProcess } from '../../os/processes/child-process.ts';
-import { readLines } from '../../os/streams/line-splitter.ts';
-import type { Reporter, SyncEvent, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
-import { logStack } from '../log.ts';
-import { parseEnvironment } from '../request.ts';
-import { trackLastLine, waitForExit } from '../transport/ssh.ts';
-import type { TrafficMeter } from './traffic-meter.ts';
+import { cleanText } from '../core/text/clean-text.ts';
+import { orUndefined } from '../core/result.ts';
+import { parseEnvironment } from '../core/wire/command.ts';
+import { installationRoot } from '../installation/installation.ts';
+import { findNativeProgram } from '../os/native-programs.ts';
+import { trackLastLine, waitForExit } from '../os/processes/child-exit.ts';
+import { startProcess } from '../os/processes/child-process.ts';
+import { readLines } from '../os/streams/line-splitter.ts';
+import type {
+  Inspection,
+  InspectionRequest,
+  PreparedWorkspace,
+  Reporter,
+  SyncEvent,
+  SyncMessage,
+  SyncOutcome,
+  SyncRequest,
+} from './protocol.ts';
 
 interface RunningProgram {
   /** The program's process ID, which is also the ID of its session and its process group. */
   readonly pid: number;
   readonly environment: readonly string[];
-  send(request: SyncRequest): void;
+  send(message: SyncMessage): void;
   readonly lines: AsyncIterator<string>;
   /** Resolves with the program's last error message, once it has exited. */
   readonly exited: Promise<string>;
@@ -28,10 +35,12 @@ interface RunningProgram {
 export interface SyncOptions {
   /** The command's `NAME=value` entries, because git's rules and dsh's limits depend on them. */
   readonly environment: readonly string[];
-  readonly report: Reporter;
-  /** The meter for the traffic of the dsh commands through which the program reaches the node. */
-  readonly traffic: TrafficMeter;
-  readonly signal: AbortSignal;
+  readonly report?: Reporter;
+  /** Logs the stack of an unexpected error. */
+  readonly logStack: (stack: string) => void;
+  /** Starts to count the traffic of the program's session, and returns the function that stops that. */
+  readonly countTraffic?: (pid: number) => () => void;
+  readonly signal?: AbortSignal;
 }
 
 /** The maximum length of a message, which leaves room in a frame for characters of any width. */
@@ -42,25 +51,37 @@ const IDLE_MS = 600_000;
 let idle: { readonly program: RunningProgram; readonly timer: NodeJS.Timeout } | undefined;
 
 /** Performs a request. Rejects if it is aborted, or if the program cannot start or is killed. */
-export async function runSyncRequest(
-  request: SyncRequest,
+export function runSyncRequest(
+  copy: SyncRequest,
   options: SyncOptions,
-): Promise<SyncOutcome> {
-  const { environment, report, traffic, signal } = options;
+): Promise<SyncOutcome<PreparedWorkspace>> {
+  return run({ copy }, options);
+}
+
+/** Examines a project. Rejects like `runSyncRequest`. */
+export function runInspection(
+  inspect: InspectionRequest,
+  options: SyncOptions,
+): Promise<SyncOutcome<Inspection>> {
+  return run({ inspect }, options);
+}
+
+async function run<Value>(message: SyncMessage, options: SyncOptions): Promise<SyncOutcome<Value>> {
+  const { environment, countTraffic, signal } = options;
   const program = takeIdle(environment) ?? (await startProgram(environment));
-  const stopCounting = traffic.includeSession(program.pid);
-  signal.addEventListener('abort', program.stop);
-  if (signal.aborted) program.stop();
-  else program.send(request);
+  const stopCounting = countTraffic?.(program.pid);
+  signal?.addEventListener('abort', program.stop);
+  if (signal?.aborted) program.stop();
+  else program.send(message);
 
   try {
-    const outcome = await readOutcome(program, report);
-    if (outcome.kind === 'done' && !signal.aborted) keepIdle(program);
+    const outcome = await readOutcome<Value>(program, options);
+    if (outcome.kind === 'done' && !signal?.aborted) keepIdle(program);
     else program.stop();
     return outcome;
   } finally {
-    stopCounting();
-    signal.removeEventListener('abort', program.stop);
+    stopCounting?.();
+    signal?.removeEventListener('abort', program.stop);
   }
 }
 
@@ -90,14 +111,14 @@ async function startProgram(environment: readonly string[]): Promise<RunningProg
     cwd: '/',
     detached: true,
   });
-  // The program exits with the agent, because its stdin then ends.
+  // The program exits with this one, because its stdin then ends.
   for (const each of [child, ...(child.stdio as unknown as Socket[])]) each.unref();
   const getLastError = trackLastLine(child.stderr!);
   const isAlive = (): boolean => child.exitCode === null && child.signalCode === null;
   return {
     pid: child.pid!,
     environment,
-    send: (request) => child.stdin!.write(`${JSON.stringify(request)}\n`),
+    send: (message) => child.stdin!.write(`${JSON.stringify(message)}\n`),
     lines: readLines(child.stdout!)[Symbol.asyncIterator](),
     exited: waitForExit(child).then(getLastError),
     isRunning: () => isAlive() && child.stdin!.writable,
@@ -109,11 +130,14 @@ async function startProgram(environment: readonly string[]): Promise<RunningProg
   };
 }
 
-async function readOutcome(program: RunningProgram, report: Reporter): Promise<SyncOutcome> {
+async function readOutcome<Value>(
+  program: RunningProgram,
+  { report, logStack }: SyncOptions,
+): Promise<SyncOutcome<Value>> {
   for (;;) {
     const { done, value } = await program.lines.next();
     if (done) throw new Error((await program.exited) || 'the copy was interrupted');
-    const event: SyncEvent = JSON.parse(value);
+    const event: SyncEvent<Value> = JSON.parse(value);
     if (event.kind === 'done') return event;
     if (event.kind === 'unexpected-error') {
       logStack(`sync process: ${event.stack}`);
@@ -121,6 +145,6 @@ async function readOutcome(program: RunningProgram, report: Reporter): Promise<S
     }
     const message = cleanText(event.message, MESSAGE_LENGTH_MAX);
     if (event.kind === 'error') return { ...event, message };
-    report(event.kind, message);
+    report?.(event.kind, message);
   }
 }

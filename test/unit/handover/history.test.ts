@@ -1,0 +1,66 @@
+/** Compares what git says in a snapshot's repository with what it says in the project. */
+import { execFileSync } from 'node:child_process';
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { findCommits } from '../../../src/handover/node/commits.ts';
+import { buildRepository } from '../../../src/handover/repository.ts';
+import { selectProject } from '../../../src/project/copy/selection.ts';
+import { createTree } from '../../../src/project/copy/tree.ts';
+import { createFilter } from '../../fixtures/path-filter.ts';
+import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
+
+const STEPS = {
+  commit: 'echo old$n >file$n; git add .; git commit -qm $n; git rm -q file$n; git commit -qm $n',
+  annotate: 'git tag -am $n v$n',
+  tag: 'git tag light$n',
+  fork: 'git branch -f side',
+  merge:
+    'git checkout -q side; git commit -q --allow-empty -m $n; git checkout -q -; git merge -q --no-ff -m $n side',
+};
+const QUERIES = `git describe --always --long --dirty; git describe --tags --always; git status --short
+  git diff --cached --name-only`;
+
+/** Runs a script in a new repository, and returns a shell for it and one for its snapshot. */
+function createSnapshot(script: string) {
+  const [root, copy] = [createTemporaryDirectory(), createTemporaryDirectory()];
+  const runIn = (cwd: string) => (text: string) =>
+    execFileSync('sh', ['-ec', text], { cwd, encoding: 'utf8' });
+  const [local, snapshot] = [runIn(root), runIn(copy)];
+  local(`git init -q; git config user.name a; git config user.email a@example.org
+    echo 1 >kept; git add .; git commit -qm first; git branch side; ${script}`);
+  local(`cp -p * ${copy}`);
+  const tree = createTree(root, selectProject(root, createFilter()));
+  const commit = buildRepository(tree, () => true, `${copy}/.git`, Infinity);
+  return { local, snapshot, copy, commit };
+}
+
+test('git describe gives the local answer, without the earlier files', {
+  tags: ['slow'],
+}, async () => {
+  const histories = fc.array(fc.constantFrom(...Object.values(STEPS)), {
+    maxLength: 14,
+    size: 'max',
+  });
+  const property = fc.property(histories, (steps) => {
+    const { local, snapshot } = createSnapshot(
+      steps.map((step, n) => `n=${n}; ${step}`).join('\n'),
+    );
+    expect(snapshot(QUERIES)).toBe(local(QUERIES));
+    expect(snapshot('git rev-parse --is-shallow-repository')).toBe('true\n');
+    expect(snapshot('git cat-file --batch-all-objects --batch')).not.toContain('old');
+  });
+  await fc.assert(property, { numRuns: 25 });
+});
+
+test('git add -N survives', () => {
+  const { snapshot } = createSnapshot(
+    'echo 2 | tee intended >staged; git add staged; git add -N intended',
+  );
+  expect(snapshot('git status --short')).toBe(' A intended\nA  staged\n');
+});
+
+test("the earlier commits do not count as the job's", () => {
+  const { snapshot, copy, commit } = createSnapshot(`n=1; ${STEPS.annotate}; ${STEPS.commit}`);
+  snapshot('echo 1 | git hash-object -w --stdin; echo 2 | git hash-object -w --stdin');
+  expect(findCommits(copy, commit)).toEqual({ tips: [] });
+});
