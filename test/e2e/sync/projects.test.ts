@@ -43,7 +43,7 @@ describe('a project', { tags: syncTags }, () => {
         `mv $PWD "$PWD a"; ln -s "$PWD a" $PWD; touch file; mkdir "$PWD,old"
         export JAVA_HOME=~ https_proxy=http://127.0.0.1:7890 ftp_proxy=http://proxy:21
         label word ${mode} --sh "ls $PWD/file | wc -l"
-        label others; ${mode} echo anna@backup:$PWD hdfs://$PWD $PWD,old | sed "s,$PWD,P,g"
+        label others; ${mode} --sh "echo anna@backup:$PWD hdfs://$PWD $PWD,old" | sed "s,$PWD,P,g"
         label variables ${mode} --sh 'echo $JAVA_HOME $https_proxy $ftp_proxy'`,
         { word: '1', others: 'anna@backup:P hdfs://P P,old', variables: 'http://proxy:21' },
       ));

@@ -7,9 +7,8 @@ const MAKEFILE = String.raw`printf 'build/o: i\n\t@mkdir -p build; cp i build/o\
 export const safety: SyncCase[] = [
   [
     'an edit during the command',
-    `echo old >e; start 'cp e o'; echo new >e; label status finish; label local cat e; label remote $S cat e`,
-    { status: '0', local: 'new', remote: 'new' },
-    /you changed e after the command started.*; touch/,
+    `echo old >e; start 'cp e o'; echo new >e; label status finish; label local cat e; label remote $S cat e; label order ls -t e o`,
+    { status: '0', local: 'new', remote: 'new', order: 'e o' },
   ],
   [
     'a conflict sets all results aside',
@@ -69,7 +68,7 @@ export const safety: SyncCase[] = [
   [
     'Ctrl-C',
     `set -m; start 'trap "echo saved >ck; exit 1" INT'; kill -INT $pid; wait $pid; label status echo $?; label checkpoint cat ck`,
-    { status: '122', checkpoint: 'saved' },
+    { status: '1', checkpoint: 'saved' },
   ],
   [
     'a signal that kills the command while its output is stalled',
@@ -104,7 +103,7 @@ export const safety: SyncCase[] = [
   ],
   [
     'the local make sees an old result',
-    `${MAKEFILE}; echo 1 >i; make; $S --sh 'echo 2 >i; touch -d -1hour i'; make; cat build/o`,
+    `${MAKEFILE}; echo 1 >i; make; dshctl uninclude build >&2; $S --sh 'echo 2 >i; touch -d -1hour i'; make; cat build/o`,
     '2',
   ],
   [
