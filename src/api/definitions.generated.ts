@@ -58,7 +58,7 @@ export interface CommandOptions {
 export interface JobOptions {
   /** `--detach NODE`: run in the background and print the job ID; with NODE, hand a snapshot of the project over to that node. */
   readonly detach?: string | boolean | undefined;
-  /** `--include PATH`: with NODE or --sync, copy PATH although git ignores it; may be repeated, and the project remembers it. */
+  /** `--include PATH`: with NODE or --sync, copy a path or pattern although git ignores it; may be repeated, and the project remembers it. */
   readonly include?: string | readonly string[] | undefined;
   /** `--name NAME`: name the job; dshctl and --after accept NAME in place of its ID. */
   readonly name?: string | undefined;

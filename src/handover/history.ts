@@ -22,8 +22,17 @@ export function readHistory(root: string, commit: string): History {
       .filter(Boolean);
 
   // `git describe` looks for an annotated tag, and with --tags for any.
+  const describe = (...options: string[]): string[] =>
+    git('describe', ...options, '--abbrev=0', '--always', commit);
   const nearest = [[], ['--tags']]
-    .flatMap((options) => git('describe', ...options, '--abbrev=0', '--always', commit))
+    .flatMap((options) => {
+      const [name = ''] = describe(...options);
+      // Tools that derive a version skip other tags, such as `nightly`.
+      const isSettled = name === commit || /^v?\d/.test(name);
+      return isSettled
+        ? name
+        : [name, ...describe(...options, '--match=v[0-9]*', '--match=[0-9]*')];
+    })
     .filter((name) => name !== commit)
     .map((name) => `refs/tags/${name}^{commit}`);
   const { commits, boundary } = listCommits(git, commit, nearest);

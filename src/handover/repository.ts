@@ -75,7 +75,15 @@ export function buildRepository(
   writeFiles(path, project, repository);
   writePack(root, path, objects);
   writeIndex(project, path, repository.index);
+  if (repository.commit) checkDescription(root, path);
   return repository.commit;
+}
+
+/** Throws if an unusual tag, such as a tag of a tag, makes `git describe` give another answer. */
+function checkDescription(root: string, path: string): void {
+  const args = ['describe', '--tags', '--always', '--long'];
+  if (runGit(root, args, { env: isolate(root, path) }) === runGit(root, args)) return;
+  throw new Error('git describe would give another answer in it');
 }
 
 function readRepository(root: string): Repository {

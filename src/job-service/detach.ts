@@ -41,10 +41,11 @@ export async function submitDetachedJob(
   const launch = readLaunch(pid);
   const notice = await validateExclusions(request, launch);
   const dependency = await resolveAfter(request, launch, (query) => queryJobs(service, query));
-  const buildNode = request.files === 'sync' ? await admitJobToProject(request, launch) : undefined;
+  const { launch: admitted, buildNode } =
+    request.files === 'sync' ? await admitJobToProject(request, launch) : { launch };
   const placed = buildNode ? { ...request, only: [buildNode] } : request;
   const submission = await toSubmission(placed, launch, dependency);
-  const job = { submission, launch, submitters: listSubmitters(pid) };
+  const job = { submission, launch: admitted, submitters: listSubmitters(pid) };
   const id = await submitJob(service, client, key, job).catch((error: Error) => {
     if (buildNode) error.message += `; ${explainBuildNode(buildNode)}`;
     throw error;

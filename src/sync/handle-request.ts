@@ -23,15 +23,16 @@ import { checkProjectSize, readFileSet, selectFiles } from './compare/file-set.t
 import { rememberIncludes } from '../project/copy/includes.ts';
 import { migrateLateEdits } from './compare/migration.ts';
 import { ListingCache } from './node/listing-cache.ts';
-import { readProjectRecord } from '../project/copy/project-record.ts';
-import type {
-  Inspection,
-  InspectionRequest,
-  PreparedWorkspace,
-  Reporter,
-  SyncRequest,
+import {
+  type Inspection,
+  type InspectionRequest,
+  type PreparedWorkspace,
+  PROJECT_VARIABLE,
+  type Reporter,
+  type SyncRequest,
 } from './protocol.ts';
 import { startListing } from './node/remote-listing.ts';
+import { listBuildNodes } from './state/build-hosts.ts';
 import { locateListingCache, locateWorkspaceRecord } from './state/state-paths.ts';
 import { collectResults, prepareWorkspace } from './synchronize.ts';
 import { createWorkspace, type NodeAccess, reopenWorkspace } from './node/workspace.ts';
@@ -43,7 +44,7 @@ export function inspectProject(request: InspectionRequest): Inspection {
     const { filter } = rememberIncludes(project, request.includedPaths);
     checkDecided(project.root, selectProject(project.root, filter), filter, request.outputFiles);
   }
-  return { buildNodes: readProjectRecord(project.id).buildHosts.map(({ node }) => node) };
+  return { projectId: project.id, buildNodes: listBuildNodes(project.id) };
 }
 
 /** Prepares a workspace, or fetches the results from a prepared one. Throws a one-line error. */
@@ -82,6 +83,9 @@ async function prepare(
 ): Promise<PreparedWorkspace> {
   const { destination, remoteShell, directory } = request;
   const { id, root } = project;
+  const submittedId = request.jobId === undefined ? id : (process.env[PROJECT_VARIABLE] ?? id);
+  if (submittedId !== id)
+    throw new Error(`${root} is no longer the project that the job was submitted in`);
   migrateLateEdits(project);
   const { filter, given } = rememberIncludes(
     project,
@@ -112,7 +116,7 @@ async function prepare(
     repositories: files.repositories,
     directory: join(workspace.root, relative(root, directory)),
     moves,
-    givenNames: given.filter(({ glob }) => glob === undefined).map(({ name }) => name),
+    given,
     lockPath,
     recordDirectory: locateWorkspaceRecord(lockPath),
     start: await prepareWorkspace(workspace, view),

@@ -1,6 +1,10 @@
 /** The messages between the agent and the program that copies a project. Each is a line of JSON. */
+import type { PathSpec } from '../project/copy/decisions.ts';
 import type { Project } from '../project/copy/identity.ts';
 import type { Moves } from '../project/copy/relocation.ts';
+
+/** The variable in which a detached job carries the ID of the project that it was submitted in. */
+export const PROJECT_VARIABLE = 'DSH_JOB_PROJECT';
 
 /** A line on the program's stdin. The program stops if its stdin ends. */
 export type SyncMessage = { readonly inspect: InspectionRequest } | { readonly copy: SyncRequest };
@@ -18,6 +22,7 @@ export interface InspectionRequest {
 
 /** What is known about a project before its command is placed. */
 export interface Inspection {
+  readonly projectId: string;
   /** The hosts on which commands have written files that are not copied, the latest first. */
   readonly buildNodes: readonly string[];
 }
@@ -52,8 +57,8 @@ export interface PreparedWorkspace {
   /** The command's working directory on the node. */
   readonly directory: string;
   readonly moves: Moves;
-  /** The names in the project of the request's `includedPaths`, other than patterns. */
-  readonly givenNames: readonly string[];
+  /** The request's `includedPaths`. */
+  readonly given: readonly PathSpec[];
   /** The file that the command must lock. */
   readonly lockPath: string;
   /** The local directory of the workspace's record. */

@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatSize } from '../core/text/quantity.ts';
 import { describeRemoval } from '../installation/node-storage.ts';
+import { createMatcher, formatSpec, type PathSpec } from '../project/copy/decisions.ts';
 import { sumSizes } from '../project/files/entry.ts';
 import { listAllAncestors } from '../project/files/names.ts';
 import type { CommandContext, Comparison } from './compare/comparison.ts';
@@ -103,7 +104,7 @@ export function prepareWorkspace(
 export function collectResults(
   workspace: Workspace,
   project: ProjectView,
-  { start, givenNames }: PreparedWorkspace,
+  { start, given }: PreparedWorkspace,
   request: Pick<SyncRequest, 'directory' | 'jobId'>,
 ): Promise<void> {
   return withSyncRecord(workspace.lockPath, async (record) => {
@@ -121,7 +122,7 @@ export function collectResults(
     await fetchChanges(comparison, changes, 'after');
     record.pendingCommandCount = Math.max(record.pendingCommandCount - 1, 0);
     saveRecord(record);
-    reportMissingIncludes(comparison, givenNames);
+    reportMissingIncludes(comparison, given);
     await reportUndecided(comparison, changes.uncopied, request);
   });
 }
@@ -160,13 +161,13 @@ async function awaitClockTick(workspace: Workspace): Promise<void> {
   if (Number.isInteger(workspace.openedSeconds)) await sleep(1000);
 }
 
-/** Reports the paths of `--include` that the node lacks, because they may be mistyped. */
-function reportMissingIncludes(
-  { remote, report }: Comparison,
-  givenNames: readonly string[],
-): void {
-  for (const name of givenNames) {
-    if (name === '.' || remote.entries.has(name)) continue;
-    report('notice', `--include ${name}: the node has no file or directory of that name`);
+/** Reports the paths and patterns of `--include` that the node lacks, because they may be mistyped. */
+function reportMissingIncludes({ remote, report }: Comparison, given: readonly PathSpec[]): void {
+  for (const spec of given) {
+    if (formatSpec(spec) === '.' || remote.entries.keys().some(createMatcher(spec))) continue;
+    report(
+      'notice',
+      `--include ${formatSpec(spec)}: the node has no file or directory of that name`,
+    );
   }
 }

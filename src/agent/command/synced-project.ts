@@ -14,8 +14,9 @@ import { runInTurn } from './sync-queue.ts';
 export async function admitToProject(invocation: Invocation): Promise<Result<string | undefined>> {
   const { request, services } = invocation;
   const { directory, includedPaths, outputFiles, detached } = request;
-  // An array that had a build node was refused, and its own tasks must not give it one.
-  const isPlacedByProject = request.only.length === 0 && !detached?.includes('_');
+  // An array that had a build node was refused. Only a job that it waits for can give it one.
+  const isSpread = detached?.includes('_') && request.after.length === 0;
+  const isPlacedByProject = request.only.length === 0 && !isSpread;
   const checksDecisions = request.wait !== undefined && detached === undefined;
   if (!isPlacedByProject && !checksDecisions) return { ok: true, value: undefined };
 

@@ -166,9 +166,9 @@ With NODE, dsh copies the project and the active conda environment or virtualenv
     )
     .option(
       '--include <PATH>',
-      `with NODE or --sync, copy PATH although git ignores it; may be repeated, and the project remembers it
+      `with NODE or --sync, copy a path or pattern although git ignores it; may be repeated, and the project remembers it
 
-PATH may be a pattern such as \`'*.pt'\`. It stays included in the project's later commands, on every node, until you run \`dshctl uninclude\`. An untrusted host gets it only after you have named it for that host. It must not lead through a symbolic link.`,
+Quote a pattern, as in \`'*.pt'\`. PATH stays included in the project's later commands, on every node, until you run \`dshctl uninclude\`. An untrusted host gets it only after you have named it for that host. It must not lead through a symbolic link.`,
     )
     .option(
       '--name <NAME>',

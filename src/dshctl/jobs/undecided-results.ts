@@ -3,9 +3,9 @@ import { noDecisions } from '../../project/copy/decisions.ts';
 import { findLastRoot, findProject, readDecisions } from '../../project/copy/identity.ts';
 import { createPathFilter } from '../../project/copy/path-filter.ts';
 import { listProjectRecords } from '../../project/copy/project-record.ts';
+import { selectUndecided } from '../../project/copy/remote-results.ts';
 import { describeUnfetched } from '../../project/copy/undecided.ts';
 import { findRealPath } from '../../project/files/listing.ts';
-import { selectUndecided } from '../../sync/state/build-hosts.ts';
 
 /** Returns the message about a local job's undecided results, if it has any. */
 export function describeUndecidedResults(jobId: string): string | undefined {

@@ -241,6 +241,8 @@ export function explainResults(results: readonly WaitResult[]): void {
       printDiagnostic(`${id} was killed or canceled`);
     } else if (state === 'lost') {
       printDiagnostic(`${id} was lost; see dshctl logs ${id}`);
+    } else if (status === exitStatuses.incoherent) {
+      printDiagnostic(`${id} failed with status ${status}; see dshctl logs ${id}`);
     } else if (status !== 0) {
       printDiagnostic(`${id} failed with status ${status}`);
     }

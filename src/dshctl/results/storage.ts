@@ -98,7 +98,7 @@ export function printKeptStorage(): void {
     if (!storage) return [];
     const { path, directory } = storage;
     const kept = isWorkspace(directory)
-      ? `workspace for ${findLastRoot(path)}`
+      ? `workspace for ${describeProject(path)}`
       : `storage for ${path}`;
     return `kept the ${kept}; ${describeRemoval(destination, directory)}`;
   });
@@ -109,7 +109,11 @@ export function printKeptStorage(): void {
 export function printKeptWorkspaces(): void {
   for (const { destination, storage } of listUsedHosts()) {
     if (!storage || !isWorkspace(storage.directory)) continue;
-    const line = `kept the workspace for ${findLastRoot(storage.path)} in ${destination}:${storage.directory}`;
+    const line = `kept the workspace for ${describeProject(storage.path)} in ${destination}:${storage.directory}`;
     printLines([cleanText(line, Infinity)]);
   }
+}
+
+function describeProject(id: string): string {
+  return findProject(id)?.root ?? `${findLastRoot(id)} (moved, deleted or replaced)`;
 }

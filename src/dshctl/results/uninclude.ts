@@ -4,7 +4,14 @@ import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic, printLines, reportError } from '../../cli/output.ts';
 import { orUndefined } from '../../core/result.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
-import { covers, formatSpec, leaveOut, toRuleKey } from '../../project/copy/decisions.ts';
+import {
+  covers,
+  formatRule,
+  formatSpec,
+  leaveOut,
+  noDecisions,
+  toRuleKey,
+} from '../../project/copy/decisions.ts';
 import {
   findProject,
   openProject,
@@ -14,6 +21,7 @@ import {
 import { parseSpec } from '../../project/copy/includes.ts';
 import { createPathFilter } from '../../project/copy/path-filter.ts';
 import { listProjectRecords, readProjectRecord } from '../../project/copy/project-record.ts';
+import { selectUndecided } from '../../project/copy/remote-results.ts';
 import {
   containsHome,
   findProjectName,
@@ -23,7 +31,6 @@ import {
 import { selectProject } from '../../project/copy/selection.ts';
 import { describeRule, findUndecided } from '../../project/copy/undecided.ts';
 import { findRealPath, readLocalEntry } from '../../project/files/listing.ts';
-import { selectUndecided } from '../../sync/state/build-hosts.ts';
 
 /**
  * Leaves paths out of their projects' copies. Without any, lists the included ones. Returns the exit
@@ -37,7 +44,10 @@ export function uninclude(paths: readonly string[], { ignored = false } = {}): n
     status = reportError(error);
   }
 
-  if (paths.length === 0 && !ignored) print(listIncludedPaths(onError));
+  if (paths.length === 0 && !ignored) {
+    print(listIncludedPaths(onError));
+    reportLeftOut();
+  }
   for (const path of paths) orUndefined(() => print(leavePathOut(path)), onError);
   // After a mistyped path, the rest might hold what the user has meant to keep apart.
   if (ignored && status === dshctlStatuses.success) print(leaveRulesOut());
@@ -51,6 +61,16 @@ function listIncludedPaths(onError: (error: unknown) => void): string[] {
       readDecisions(project).included.map((spec) => join(project.root, formatSpec(spec))),
     )
     .sort();
+}
+
+/** Names what the current project leaves out. Standard output has only included paths, for scripts. */
+function reportLeftOut(): void {
+  const root = findRepository(process.cwd()) ?? process.cwd();
+  const projects = listProjectRecords(() => {}).flatMap(({ id }) => findProject(id) ?? []);
+  const project = projects.find((each) => each.root === root);
+  const { leftOut, leftOutRules } = project ? readDecisions(project) : noDecisions;
+  const names = [...leftOut.map(formatSpec), ...leftOutRules.map(formatRule)];
+  if (names.length > 0) printDiagnostic(`this project leaves out ${names.join(', ')}`);
 }
 
 function leavePathOut(path: string): string[] {
@@ -72,7 +92,7 @@ function leavePathOut(path: string): string[] {
     spec.glob !== undefined ||
     readLocalEntry(root, spec.name) !== undefined ||
     included.some((each) => covers(spec, each));
-  if (!isKnown) printDiagnostic(`${path} does not exist here, so check its spelling`);
+  if (!isKnown) printDiagnostic(`${path} does not exist here yet`);
   return specs.map((each) => describeLeftOut(join(root, formatSpec(each))));
 }
 

@@ -16,6 +16,7 @@ import type { Launch } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { openProject, type Project } from '../../project/copy/identity.ts';
 import { rememberIncludes } from '../../project/copy/includes.ts';
+import { takeMissingResults } from '../../project/copy/remote-results.ts';
 import { findProjectRoot } from '../../project/copy/root.ts';
 import { LoginError } from '../../ssh/filtered-login.ts';
 import type { Handover } from '../node/job.ts';
@@ -68,6 +69,8 @@ export async function handOver(
   const untrustedIdentity = await findUntrustedIdentity(target);
   const { filter } = rememberIncludes(project, given.includedPaths, untrustedIdentity);
   const { host, isStandalone } = target.session;
+  const [missing] = takeMissingResults(project, filter, process.cwd());
+  if (missing) throw new Error(missing);
   const request = isStandalone ? withoutCluster(given) : given;
   const dependency = await resolveAfter(
     request,

@@ -24,7 +24,8 @@ export const ignoreRuleSchema = v.object({ directory: v.string(), pattern: v.str
 /** The schema of `Decisions`. */
 export const decisionsSchema = v.object({
   included: v.array(pathSpecSchema),
-  leftOut: v.array(pathSpecSchema),
+  /** A pattern that `yields` has only undone its own inclusion, so any included path overrides it. */
+  leftOut: v.array(v.object({ ...pathSpecSchema.entries, yields: v.optional(v.literal(true)) })),
   /** The rules whose matches are left out, unless they are included. */
   leftOutRules: v.array(ignoreRuleSchema),
   /** What `--include` has named for an untrusted host, with that host's identity. */
@@ -65,10 +66,13 @@ export function include(decisions: Decisions, specs: readonly PathSpec[]): Decis
 /** Leaves a path out, with all that was included in it. */
 export function leaveOut(decisions: Decisions, spec: PathSpec): Decisions {
   const isKept = (each: PathSpec): boolean => !covers(spec, each);
+  const isUndone =
+    spec.glob !== undefined && decisions.included.some((each) => isSameSpec(each, spec));
+  const others = decisions.leftOut.filter((each) => !isSameSpec(each, spec));
   return {
     ...decisions,
     included: decisions.included.filter(isKept),
-    leftOut: addSpecs(decisions.leftOut, [spec]),
+    leftOut: [...others, isUndone ? { ...spec, yields: true } : spec],
     // A path that is included anew must be granted anew.
     grants: decisions.grants.filter(isKept),
   };
@@ -85,9 +89,12 @@ export function grant(
   return { ...decisions, grants };
 }
 
-/** Returns whether an untrusted host may get an included path. */
+/**
+ * Returns whether an untrusted host may get an included path. The grant of an enclosing one does not
+ * suffice, because this path may have been left out of it.
+ */
 export function isGranted({ grants }: Decisions, spec: PathSpec, identity: string): boolean {
-  return grants.some((each) => each.identity === identity && covers(each, spec));
+  return grants.some((each) => each.identity === identity && isSameSpec(each, spec));
 }
 
 function addSpecs(known: readonly PathSpec[], specs: readonly PathSpec[]): PathSpec[] {
@@ -98,4 +105,9 @@ function addSpecs(known: readonly PathSpec[], specs: readonly PathSpec[]): PathS
 /** Returns a text that is equal for equal rules. */
 export function toRuleKey({ directory, pattern }: IgnoreRule): string {
   return `${directory}\0${pattern}`;
+}
+
+/** Returns a rule as one name, relative to the project. */
+export function formatRule({ directory, pattern }: IgnoreRule): string {
+  return joinName(directory, pattern.replace(/^\//, ''));
 }

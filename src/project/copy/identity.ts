@@ -7,7 +7,7 @@
  * and so on. So the first one also gets what dsh has stored under its path before there were IDs.
  */
 import { existsSync, statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
 import { orUndefined } from '../../core/result.ts';
@@ -65,7 +65,12 @@ function mayKeepId(id: string, root: string): boolean {
   // The ID may come from another machine, where its path has meant another project.
   if (record?.isClaimed === false) return record.root === root;
   const lastRoot = record?.root ?? getFirstRoot(id);
-  return readStoredId(lastRoot) !== id || isSameDirectory(lastRoot, root);
+  if (readStoredId(lastRoot) !== id || isSameDirectory(lastRoot, root)) return true;
+  if (!isSameDirectory(dirname(requireIdentity(lastRoot)), dirname(requireIdentity(root))))
+    return false;
+  throw new Error(
+    `${root} and ${lastRoot} share one git directory; make another worktree with git worktree add`,
+  );
 }
 
 /** Returns whether two paths lead to one directory, as through a bind mount. */

@@ -1,4 +1,5 @@
 /** Resolves the paths and patterns that the user names, and remembers those of `--include`. */
+import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { formatNames } from '../../core/text/name-list.ts';
 import { quoteIfNeeded } from '../../core/text/shell-command.ts';
@@ -45,6 +46,8 @@ export function rememberIncludes(
 }
 
 function resolveIncluded(root: string, path: string): PathSpec {
+  if (path === 'PATH' && !existsSync(path))
+    throw new Error('--include PATH: replace PATH with a path');
   const spec = parseSpec(root, path);
   if (spec === undefined) {
     throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);
@@ -71,8 +74,9 @@ export function parseSpec(root: string, text: string): PathSpec | undefined {
     !picomatch.scan(part, { nonegate: true }).isGlob ||
     readLocalEntry('', resolve(parts.slice(0, at + 1).join('/'))) !== undefined;
   const start = parts.findIndex((part, at) => !isLiteral(part, at));
-  const prefix = start < 0 ? text : parts.slice(0, start).join('/');
-  const name = findProjectName(root, resolve(prefix));
+  const prefix = resolve(start < 0 ? text : parts.slice(0, start).join('/'));
+  const unescaped = prefix.replaceAll(/\\([^\w\s/])/g, '$1');
+  const name = findProjectName(root, readLocalEntry('', prefix) ? prefix : unescaped);
   if (name === undefined) return undefined;
   if (start < 0) return { name };
   return { name, glob: parts.length === 1 ? `**/${parts[0]}` : parts.slice(start).join('/') };

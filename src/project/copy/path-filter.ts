@@ -29,7 +29,9 @@ export function createPathFilter(decisions: Decisions): PathFilter {
   const { included, leftOut, leftOutRules } = decisions;
   const exclusions = leftOut.map((spec) => ({ spec, matches: createMatcher(spec) }));
   const inclusions = included.map((spec) => {
-    const exceptions = exclusions.filter((exclusion) => !covers(exclusion.spec, spec));
+    const exceptions = exclusions.filter(
+      ({ spec: other }) => !other.yields && !covers(other, spec),
+    );
     const isExcepted = (name: string): boolean => exceptions.some(({ matches }) => matches(name));
     return { spec, matches: createMatcher(spec), isExcepted };
   });

@@ -13,14 +13,14 @@ const REMOTE_URL = String.raw`:/|://[\w.:@[\]-]*[\w\]](?:/[\w./-]*)?`;
 /** The start of a URL without a host, such as `hdfs://`, unless its scheme is local. */
 const FOREIGN_URL = String.raw`(?<![\w+.-])(?!${LOCAL_SCHEME})[\w+.-]+:///?`;
 /** The start of a word, unless that is a list of directories, in which a colon only separates. */
-const WORD_START = String.raw`(?:^|[\s'"=(])(?<!(?:PATH|LIBS?|DIRS)=['"]?)`;
+const WORD_START = String.raw`(?:^|[\s'"=(])(?<!(?:PATH|LIBS?|DIRS|INPUTS)=['"]?)`;
 /** The `[USER@]HOST:` of scp and rsync. */
 const REMOTE_HOST = String.raw`${WORD_START}(?!${LOCAL_SCHEME})(?:[\w.-]+@)?(?:\w[\w.-]*|\[[\da-f:]+\]):['"]?`;
 /**
  * The pattern for the start of a path. A path may follow an option such as -I, but not the rest of
  * a longer path, nor the name of another machine.
  */
-const PATH_START = String.raw`(?:(?<![\w.]|${REMOTE_URL}|${FOREIGN_URL}|${REMOTE_HOST})|(?<=(?<![\w/])-[A-Z]|file://localhost))`;
+const PATH_START = String.raw`(?:(?<![\w.]|${REMOTE_URL}|${FOREIGN_URL}|${REMOTE_HOST})|(?<=(?<![\w/.-])-[A-Za-z]+|file://localhost))`;
 const PATH_END = String.raw`(?![\w.+~@\x80-\xff-])`;
 /** Matches each character that a shell may treat specially. */
 const SPECIAL_CHARACTER = /[\s'"\\$`&|;<>()*?[\]{}!#]/g;

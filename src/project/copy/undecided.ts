@@ -5,8 +5,8 @@ import { formatSize } from '../../core/text/quantity.ts';
 import { quoteIfNeeded } from '../../core/text/shell-command.ts';
 import { type Entry, sumSizes } from '../files/entry.ts';
 import { walkTree } from '../files/listing.ts';
-import { joinName, trimSlash } from '../files/names.ts';
-import { type IgnoreRule, toRuleKey } from './decisions.ts';
+import { trimSlash } from '../files/names.ts';
+import { formatRule, type IgnoreRule, toRuleKey } from './decisions.ts';
 import { createMarkerCheck, isDisposable } from './disposable.ts';
 import { findIgnoreRules } from './ignored.ts';
 import type { PathFilter } from './path-filter.ts';
@@ -124,7 +124,7 @@ export function describeUnfetched(
 
 /** Names a rule, and what it hides unless that is obvious, as in `*.pt (a.pt and 2 more, 3GiB)`. */
 export function describeRule({ rule, paths }: Undecided, details: readonly string[]): string {
-  const label = joinName(rule.directory, rule.pattern.replace(/^\//, ''));
+  const label = formatRule(rule);
   const [first = '', ...others] = paths;
   const isObvious = others.length === 0 && trimSlash(first) === trimSlash(label);
   const example = others.length > 0 ? `${first} and ${others.length} more` : first;
@@ -142,9 +142,14 @@ function joinParts(parts: readonly string[]): string {
   return listed.join(', ') + (otherCount > 0 ? ` and ${otherCount} more rules` : '');
 }
 
-/** Returns the value for `--include`. Among several paths, only the user knows which is needed. */
+/** Returns the value for `--include`. Among several rules, only the user knows which is needed. */
 function suggestPath(root: string, undecided: readonly Undecided[], directory: string): string {
-  const paths = undecided.flatMap((each) => each.paths);
-  if (paths.length > 1) return 'PATH';
-  return quoteIfNeeded(relative(directory, join(root, paths[0]!)) || '.');
+  if (undecided.length > 1) return 'PATH';
+  const { rule, paths } = undecided[0]!;
+  const toWord = (name: string): string => relative(directory, join(root, name)) || '.';
+  if (paths.length === 1) {
+    return quoteIfNeeded(toWord(paths[0]!).replaceAll(/[*?[\]{}()]/g, '\\$&'));
+  }
+  const isAnchored = trimSlash(rule.pattern).includes('/');
+  return quoteIfNeeded(toWord(join(rule.directory, isAnchored ? '.' : '**', rule.pattern)));
 }

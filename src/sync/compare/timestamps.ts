@@ -167,7 +167,7 @@ export function listAnchors(
 }
 
 /** Returns the local and the remote modification time that a base has recorded, if it has both. */
-function findTimes(state: CommonState): CommonState['times'] {
+export function findTimes(state: CommonState): CommonState['times'] {
   const { digest, localVersion, remoteVersion } = state;
   if (!isFileDigest(digest)) return state.times;
   if (localVersion === undefined || remoteVersion === undefined) return undefined;

@@ -13,8 +13,7 @@ import {
 } from '../../project/receive/install-plan.ts';
 import { readLocalEntry } from '../../project/files/listing.ts';
 import type { Staging } from '../../project/receive/staging.ts';
-import { selectCopied } from '../compare/file-set.ts';
-import { findLateEdits, touchLateEdits } from './late-edits.ts';
+import { listLateEdits, touchLateEdits } from './late-edits.ts';
 import type { Reporter } from '../protocol.ts';
 import {
   type Anchor,
@@ -57,12 +56,11 @@ export function assignTimes(
   const { root, remoteNowMs, report } = context;
   const files = steps.filter(isFileStep);
   const directories = selectRetimed(context, steps, listings.base);
-  const restorations = restoreParentTimes(root, steps, directories);
   const copies = [
     ...files.map((step) => toCopy(step, listings)),
     ...directories.map(toDirectoryCopy),
   ];
-  if (copies.length === 0) return [...steps, ...restorations];
+  if (copies.length === 0) return [...steps, ...restoreParentTimes(root, steps, [])];
 
   const anchors = listAnchors(listings.base, 'remote', remoteNowMs, (name) =>
     readLocalEntry(root, name),
@@ -79,8 +77,14 @@ export function assignTimes(
     return { entry, action: 'retime', timeNs: findTimeNs(entry.name), remoteMs: entry.mtimeMs };
   });
 
-  const edits = listLateEdits(context, listings.base, [...anchors, ...copies]);
+  const edits = listLateEdits(
+    context,
+    listings.base,
+    anchors,
+    copies.map(({ name }) => name),
+  );
   touchLateEdits(root, edits, nowNs, nowNs % SECOND_NS === 0n ? SECOND_NS : MICROSECOND_NS);
+  const restorations = restoreParentTimes(root, steps, directories);
   return [...steps.filter((step) => !isFileStep(step)), ...timed, ...retimings, ...restorations];
 }
 
@@ -114,24 +118,6 @@ function restoreParentTimes(
     const { mtimeNs } = lstatSync(`${root}/${name}`, { bigint: true });
     return [{ entry, action: 'retime', timeNs: mtimeNs }];
   });
-}
-
-/**
- * Returns the copied files that the user has edited since the last upload.
- *
- * @param settled The files that are unchanged, or that get a time anyway.
- */
-function listLateEdits(
-  context: DownloadContext,
-  base: Base,
-  settled: readonly { readonly name: string }[],
-): FileEntry[] {
-  const settledNames = new Set(settled.map(({ name }) => name));
-  const others = [...base.common.keys()].filter((name) => !settledNames.has(name));
-  const edits = findLateEdits(context.root, base, others, context.outputFiles);
-  // The base still has the files that are no longer copied, whose edits no upload has seen.
-  const copied = new Set(selectCopied(context, context.repositories, edits));
-  return edits.filter(({ name }) => copied.has(name));
 }
 
 function isFileStep(step: InstallStep): step is FileStep {

@@ -2,15 +2,16 @@
 import { toRuleKey } from '../../project/copy/decisions.ts';
 import { isDisposable } from '../../project/copy/disposable.ts';
 import { findIgnoreRules } from '../../project/copy/ignored.ts';
-import { createRuleFor, describeUnfetched, type Undecided } from '../../project/copy/undecided.ts';
+import { recordUndecided, takeMissingResults } from '../../project/copy/remote-results.ts';
+import { createRuleFor, type Undecided } from '../../project/copy/undecided.ts';
 import type { Entry } from '../../project/files/entry.ts';
 import { isForbiddenName } from '../../project/files/fetchable.ts';
-import { isBytecode, trimSlash } from '../../project/files/names.ts';
+import { isBytecode, listAncestors, trimSlash } from '../../project/files/names.ts';
 import type { Comparison } from '../compare/comparison.ts';
 import { formatBatches } from '../node/shell-session.ts';
 import type { Workspace } from '../node/workspace.ts';
 import type { SyncRequest } from '../protocol.ts';
-import { isLatestBuildHost, recordBuildHost, recordUndecided } from '../state/build-hosts.ts';
+import { isLatestBuildHost, recordBuildHost } from '../state/build-hosts.ts';
 import type { UncopiedEntry } from './changes.ts';
 
 /** Covers the rounding of a timestamp to a double. */
@@ -37,7 +38,7 @@ export async function trackBuild(
   if (changed.size > 0) recordBuildHost(projectId, host);
 }
 
-/** Reports a failure if the node has ignored files about which the user has not decided. */
+/** Reports a failure if any node has ignored files about which the user has not decided. */
 export async function reportUndecided(
   comparison: Comparison,
   uncopied: readonly UncopiedEntry[],
@@ -45,12 +46,12 @@ export async function reportUndecided(
 ): Promise<void> {
   const { workspace, local, projectId, report } = comparison;
   const undecided = await findUndecidedResults(comparison, uncopied);
-  const host = describeHost(workspace);
-  recordUndecided(projectId, host, undecided, jobId);
-  if (undecided.length === 0) return;
+  recordUndecided(projectId, describeHost(workspace), undecided, jobId);
   // The other tasks and the dependents of a job find these files where they are.
   const severity = jobId === undefined ? 'failure' : 'warning';
-  report(severity, describeUnfetched(local.root, host.node, undecided, directory));
+  const project = { id: projectId, root: local.root };
+  for (const message of takeMissingResults(project, local.filter, directory))
+    report(severity, message);
 }
 
 async function findUndecidedResults(
@@ -62,12 +63,16 @@ async function findUndecidedResults(
     const path = kind === 'directory' ? `${name}/` : name;
     return !isForbiddenName(name) && !filter.isLeftOut(name) && !isDisposable(path, isMarked);
   });
-  const rules = findIgnoreRules(
-    root,
-    candidates.map(({ entry }) => entry),
-  );
+  // A pattern lists ignored directories, whose files all have the directory's rule.
+  const findSubject = (entry: Entry): Entry =>
+    remote.entries.get(
+      listAncestors(entry.name).find((each) => remote.ignoredNames.has(each)) ?? '',
+    ) ?? entry;
+  const rules = findIgnoreRules(root, [
+    ...new Set(candidates.map(({ entry }) => findSubject(entry))),
+  ]);
   const ruled = candidates
-    .map((each) => ({ ...each, rule: rules.get(each.entry.name) }))
+    .map((each) => ({ ...each, rule: rules.get(findSubject(each.entry).name) }))
     .map(({ entry, top, rule }) => ({ entry, top, rule: rule ?? createRuleFor(trimSlash(top)) }))
     .filter(({ rule }) => !filter.hasLeftOut(rule));
 
@@ -91,11 +96,15 @@ async function selectChanged(
 ): Promise<Set<string>> {
   const files = entries.filter((entry) => entry.kind === 'file');
   const changed = files.filter(({ ctimeMs }) => ctimeMs > sinceSeconds * 1000);
-  const others = entries.filter(({ kind }) => kind !== 'file').map(({ name }) => name);
+  // No command can search what is unreadable, or not named in UTF-8.
+  const opaque = entries.filter((entry) => entry.kind === 'other' && !entry.isSpecial);
+  const others = entries
+    .filter(({ kind }) => kind === 'directory' || kind === 'link')
+    .map(({ name }) => name);
   const commands = formatBatches(`print_changed ${sinceSeconds.toFixed(6)}`, others);
   const paths = others.length > 0 ? await shell.run(commands.join('\n')) : [];
   return new Set([
-    ...changed.map(({ name }) => name),
+    ...[...changed, ...opaque].map(({ name }) => name),
     ...paths.map((path) => path.slice('./'.length)),
   ]);
 }

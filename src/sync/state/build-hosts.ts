@@ -1,12 +1,11 @@
 /** Remembers which hosts have a project's files that are not copied. */
-import type { PathFilter } from '../../project/copy/path-filter.ts';
+import { listUsedHosts } from '../../installation/used-hosts.ts';
 import {
   type ProjectRecord,
   readProjectRecord,
   updateProjectRecord,
 } from '../../project/copy/project-record.ts';
-import type { Undecided } from '../../project/copy/undecided.ts';
-import { trimSlash } from '../../project/files/names.ts';
+import { listUnfetched } from './unfetched.ts';
 
 type Host = ProjectRecord['buildHosts'][number];
 
@@ -22,36 +21,22 @@ export function recordBuildHost(projectId: string, host: Host): void {
   }));
 }
 
-/**
- * Records the undecided results that a host now has, for `dshctl uninclude --ignored`.
- *
- * @param jobId The detached job that has just ended there, for `dshctl wait`.
- */
-export function recordUndecided(
-  projectId: string,
-  host: Host,
-  results: readonly Undecided[],
-  jobId: string | undefined,
-): void {
-  updateProjectRecord(projectId, ({ unfetched }) => {
-    const others = unfetched.filter(({ node }) => node !== host.node);
-    if (results.length === 0) return { unfetched: others };
-    const earlierIds = unfetched.find(({ node }) => node === host.node)?.jobIds ?? [];
-    const jobIds = [...new Set([...earlierIds, jobId ?? []].flat())];
-    return { unfetched: [...others, { ...host, results, jobIds }] };
-  });
-}
+/** Returns the names of the hosts with such files, the latest first, for the choice of a node. */
+export function listBuildNodes(projectId: string): string[] {
+  const workspaces = listUsedHosts().filter(({ storage }) => storage?.path === projectId);
+  // A workspace may be reached under several names, as `kepler` and `anna@kepler`.
+  function listAliases({ destination }: Host): string[] {
+    const own = workspaces.find((each) => each.destination === destination)?.storage?.directory;
+    return workspaces
+      .filter(({ storage }) => storage!.directory === own)
+      .map((each) => each.destination);
+  }
 
-/** Returns those of a host's recorded results about which the user has still not decided. */
-export function selectUndecided(results: readonly Undecided[], filter: PathFilter): Undecided[] {
-  const isDecided = (name: string): boolean => filter.isIncluded(name) || filter.isLeftOut(name);
-  return results
-    .filter(({ rule }) => !filter.hasLeftOut(rule))
-    .map(({ rule, paths }) => ({
-      rule,
-      paths: paths.filter((path) => !isDecided(trimSlash(path))),
-    }))
-    .filter(({ paths }) => paths.length > 0);
+  const { buildHosts } = readProjectRecord(projectId);
+  // An interrupted command may have been a build, which only the next command there finds out.
+  const interrupted = listUnfetched(projectId, () => {}).map(({ node }) => node);
+  const built = buildHosts.flatMap((host) => [host.node, ...listAliases(host)]);
+  return [...new Set([...interrupted, ...built])];
 }
 
 /** Forgets the files of a workspace that has been deleted. */

@@ -33,21 +33,32 @@ export function clearUnfetched(lockPath: string): void {
   rmSync(`${locateWorkspaceRecord(lockPath)}/${FILE_NAME}`, { force: true });
 }
 
-/** Warns about a project's unfetched workspaces, only once, as a node may be gone for good. */
-export function reportUnfetched(projectId: string, report: Reporter): void {
+/**
+ * Returns the sentinel files of a project's workspaces.
+ *
+ * @param onError Gets the error for a file that cannot be read, which does not stop a command.
+ */
+export function listUnfetched(
+  projectId: string,
+  onError: (error: unknown) => void,
+): { readonly path: string; readonly node: string }[] {
   const directory = locateWorkspaceRecords();
   const keys = listIfExists(directory).filter((key) => /^[0-9a-f]{12}$/.test(key));
-  for (const path of keys.map((key) => `${directory}/${key}/${FILE_NAME}`)) {
-    // The file could at most cause a warning, so one that is unreadable does not stop the command.
-    const sentinel = orUndefined(
-      () => unfetchedFormat.read(path),
-      (error) => report('warning', (error as Error).message),
-    );
-    if (sentinel?.project !== projectId) continue;
-    const command = `dsh --sync -H ${quoteIfNeeded(sentinel.node)} true`;
+  return keys.flatMap((key) => {
+    const path = `${directory}/${key}/${FILE_NAME}`;
+    const sentinel = orUndefined(() => unfetchedFormat.read(path), onError);
+    return sentinel?.project === projectId ? { path, node: sentinel.node } : [];
+  });
+}
+
+/** Warns about a project's unfetched workspaces, only once, as a node may be gone for good. */
+export function reportUnfetched(projectId: string, report: Reporter): void {
+  const onError = (error: unknown): void => report('warning', (error as Error).message);
+  for (const { path, node } of listUnfetched(projectId, onError)) {
+    const command = `dsh --sync -H ${quoteIfNeeded(node)} true`;
     report(
       'warning',
-      `an interrupted command may have left results on ${sentinel.node}, which this command will not see; to fetch them, run: ${command}`,
+      `an interrupted command may have left results on ${node}, which this command will not see; to fetch them, run: ${command}`,
     );
     rmSync(path, { force: true });
   }

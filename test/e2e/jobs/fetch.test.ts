@@ -175,7 +175,7 @@ db.close()`;
   test('never mixes two runs, and fetches several jobs', async () => {
     const { stdout, stderr } =
       await run(`${PROJECT} echo out/ >.gitignore; mkdir out; echo 0 >out/config
-      for n in 1 2; do finish "echo $n | tee out/config out/step-$n"; jobs="$jobs $job"; done
+      for n in 1 2; do finish "echo $n | tee out/config out/step-$n" --include out; jobs="$jobs $job"; done
       dshctl fetch h2:999 $jobs >&2; label fetchStatus echo $?; label project cat out/*
       set -- $jobs; label first cat dsh-results/\${1/:/-}/out/*; label second cat dsh-results/\${2/:/-}/out/*
       dshctl clean $jobs >&2; label cleanStatus echo $?`);
@@ -341,7 +341,7 @@ db.close()`;
     expect(await check(`dshctl up h2 >&2; dshctl fetch ${job}`)).toMatch(/\(1 file, 0B\)$/);
     expect(await check(`${PROJECT} finish true; echo $job`)).toBe(`h2:${Number(job.slice(3)) + 1}`);
     await check('dshctl uninstall');
-    const listLeftovers = 'find ~ -name "*dsh*" ! -name dsh-results';
+    const listLeftovers = 'find ~ -name "*dsh*" ! -name dsh-results ! -path "*/.git/dsh.$UID"';
     for (const host of ['h1', 'h2']) expect(await check(listLeftovers, host)).toBe('');
   });
 });

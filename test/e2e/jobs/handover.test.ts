@@ -74,7 +74,7 @@ describe('dsh --detach=NODE', {
       touch krb5cc_1 plain; follow find -name .git -prune -o -type f -print; rm ~/.aws`;
     const { stdout, stderr } = await run(PROJECT + script);
     expect(stdout.trim().split('\n').sort()).toEqual(['./plain']);
-    expect(stderr).toContain('pass --allow /home/anna/.ssh/id_ed25519');
+    expect(stderr.match(/\w+(?=, which is protected)/g)).toEqual(['aws', 'hard', 'krb5cc_1']);
   });
 
   test('sends an edit that keeps the size and the time, and leaves the earlier job alone', async () => {

@@ -38,6 +38,7 @@ describe('the second run', {
     const commit = await check(`${setup} cp ${getHosts().shared}/uv .local/bin
       uv init -q --package model; cd model; echo 'NAME = "mlp"' >src/model/__init__.py; echo "${TRAIN}" >train.py
       mkdir checkpoints; echo checkpoints/ >>.gitignore; uv -q sync; commit; uv run python train.py 1 >&2
+      dshctl uninclude --ignored >&2
       git rev-parse --short HEAD`);
 
     // First in the order that the refusal advises, and then from a script that activates .venv. A second
@@ -63,12 +64,13 @@ describe('the second run', {
     cpSync(`${projectDirectory}/examples/training`, `${shared}/training`, { recursive: true });
     await run('h1', `mv ${shared}/{env,training} ~anna; chown -R anna: ~anna/{env,training}`);
     const setup = `${FUNCTIONS} export CONDA_PREFIX=~/env PATH=~/env/bin:$PATH; cd training\n`;
-    await check(`${setup} git init -q; commit; ./run.sh --steps 100 --lr 0.001`);
+    await check(`${setup} git init -q; commit; ./run.sh --steps 100 --lr 0.001
+      dshctl uninclude checkpoints logs`);
 
     const directories = ['/home/anna/training'];
     const steps = ['100'];
     for (const rate of ['0.002', '0.003']) {
-      const script = `set -e; ${setup} job=$(dsh --detach=h2 ./run.sh --steps 100000000 --lr ${rate})
+      const script = `set -e; ${setup} job=$(dsh --detach=h2 --include data ./run.sh --steps 100000000 --lr ${rate})
         await_log $job loss; fetch $job; test -e $into/logs/baseline.db-wal
         dshctl kill $job; dshctl logs -f $job | grep -oP '(?<=saved at step ).*'
         fetch $job; dshctl clean $job >&2; echo $into`;

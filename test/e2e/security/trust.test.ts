@@ -117,7 +117,8 @@ describe('trust', { tags: bareHostsTags }, () => {
       ['--detach=HOST', `job=$(dsh --detach=vm ${HOLD}); dshctl jobs; dshctl wait $job`],
     ])('%s, which runs', async (_, script) => {
       const command = run(
-        `export DB=postgres://a:DUMMY@db AWS_SECRET_ACCESS_KEY=DUMMY; echo DUMMY >data; ${script}`,
+        `export DB=postgres://a:DUMMY@db AWS_SECRET_ACCESS_KEY=DUMMY; echo DUMMY >data
+        dshctl uninclude --ignored; ${script}`,
       );
       await sudo('h3', 'wait_for test -e /tmp/running');
       const found = await sudo('h3', `${SEARCH}; touch /tmp/searched`);

@@ -23,7 +23,8 @@ describe('dsh --sync', { tags: syncTags }, () => {
     const { stdout, stderr } = await run(`echo old >data; $S -q true
       head -c 3M /dev/urandom >data; $S true; label status echo $?; label localSize wc -c <data
       label remote on_pod 'cat data'; label partialUploads on_pod 'ls ../.. | grep -c incoming'
-      echo new >data; $S -q --sh 'cat data >out; mkdir build; cat /dev/zero >build/all 2>&-; exit 0'
+      echo new >data; dshctl uninclude build >/dev/null
+      $S -q --sh 'cat data >out; mkdir build; cat /dev/zero >build/all 2>&-; exit 0'
       label nextStatus echo $?; label result cat out`);
     expect(parseLabels(stdout), stderr).toEqual({
       status: '125',

@@ -112,6 +112,15 @@ describe('a project', { tags: syncTags }, () => {
       { refusal: '125', waitStatus: '122', dependent: 'v1', decidedStatus: '0' },
     ));
 
+  test('runs no pending job of the project that it has replaced', () =>
+    check(
+      `gate=$(dsh -q --detach -H laptop --cpus 0 sleep 600)
+      job=$(dsh --sync --detach -H kepler --after afterany:$gate touch result)
+      path=$PWD; mv $path $path-old; git init -q $path; dshctl kill $gate >&2
+      dshctl wait $job; label status echo $?; label files ls $path`,
+      { status: '125', files: '' },
+    ));
+
   test('keeps its fetches and its workspace after a rename', () =>
     check(
       `job=$(dsh -q --detach=kepler --sh 'echo 1 >result'); dshctl wait $job; dshctl fetch $job >&2

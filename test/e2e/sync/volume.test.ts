@@ -82,7 +82,7 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
 
   test('keeps a workspace, and gets the new ones', async () => {
     await check(`cd ~/app; ssh pod 'echo export XDG_DATA_HOME=/workspace/ >>.bashrc'
-      $S --sh 'mkdir build; echo 9000 >build/last'`);
+      dshctl uninclude build; $S --sh 'mkdir build; echo 9000 >build/last'`);
     await restart();
     const { stdout, stderr } = await check(
       'label newWorkspace $S pwd; cd ~/app; label kept $S cat build/last',

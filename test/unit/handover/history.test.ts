@@ -17,7 +17,7 @@ const STEPS = {
   merge:
     'git checkout -q side; git commit -q --allow-empty -m $n; git checkout -q -; git merge -q --no-ff -m $n side',
 };
-const QUERIES = `git describe --always --long --dirty; git describe --tags --always; git status --short
+const QUERIES = `git describe --always --long --dirty; git describe --tags --always; git describe --tags --always --match 'v*'; git status --short
   git diff --cached --name-only`;
 
 /** Runs a script in a new repository, and returns a shell for it and one for its snapshot. */

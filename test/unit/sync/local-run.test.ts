@@ -20,7 +20,8 @@ const RULES = { out: /^out(?:\/|$)/, '*.pt': /\.pt$/ };
 const scripts = {
   write: ({ target, unused }: Operands) => `${makeRoom(target)}; echo ${unused} >${target}`,
   link: ({ target, unused }: Operands) => `${makeRoom(target)}; ln -s ./${unused} ${target}`,
-  mkdir: ({ target }: Operands) => `${makeRoom(target)}; mkdir ${target}`,
+  // An empty directory that `*.pt` hides needs no decision, and would keep its new parent on the node.
+  mkdir: ({ target }: Operands) => `${makeRoom(target)}; mkdir -p ${target.replace(/\.pt$/, '')}`,
   append: ({ file, unused }: Operands) => `echo ${unused} >>${file}`,
   touch: ({ file }: Operands) => `touch ${file}`,
   chmod: ({ file }: Operands) =>

@@ -8,6 +8,7 @@ import { createTemporaryDirectory } from '../../../fixtures/temporary-directory.
 test.each([
   ['/data/x', '/copy/x'],
   ['-I/data', '-I/copy'],
+  ['cc -isystem/data -o/data/a', 'cc -isystem/copy -o/copy/a'],
   ['/bin:/data/bin', '/bin:/copy/bin'],
   ['file:///data/x', 'file:///copy/x'],
   ['sqlite:////data/x', 'sqlite:////copy/x'],

@@ -109,6 +109,38 @@ describe('an ignored result', options, () => {
     expect(sync.failures.join()).toContain('ignores: target/;');
   });
 
+  test('fails the commands on other nodes too, and once more after it is included there', async () => {
+    const sync = createProject();
+    await sync.run('mkdir out; echo 9000 >out/step');
+    takeMessages(sync);
+    await sync.run(':', { node: 'two' });
+    for (const node of ['two', 'two']) await sync.run(':', { node, includedPaths: ['out'] });
+    expect(sync.failures).toEqual([
+      expect.stringMatching(/^one has results that git ignores: out\/;/),
+      expect.stringMatching(/^only one has out\/, .* dsh --sync -H one true$/),
+    ]);
+  });
+
+  test.for([
+    ['several files', '*.o', 'mkdir d; touch a.o d/b.o', 'a.o d/b.o'],
+    ['a name like a pattern', 'x*', "touch 'x{a,b}'", 'x{a,b}'],
+  ] as const)('of %s arrives with the suggested option', async ([, rule, command, expected]) => {
+    const sync = createProject(`echo '${rule}' >>.gitignore`);
+    await sync.run(command);
+    const [, word] = /--include (.*) true;/.exec(sync.failures.pop()!)!;
+    await sync.run(':', { includedPaths: [sync.shell(`printf %s ${word}`)] });
+    expect({ files: sync.shell(LIST), failures: sync.failures }).toEqual({
+      files: expected,
+      failures: [],
+    });
+  });
+
+  test('counts even if its name is not UTF-8', async () => {
+    const sync = createProject("echo '*.o' >>.gitignore");
+    await sync.run(String.raw`touch "$(printf '\351.o')"`);
+    expect(sync.failures.join()).toContain('git ignores: *.o');
+  });
+
   test('fails no detached job', async () => {
     const sync = createProject();
     await sync.run('mkdir out; touch out/a', { jobId: '7' });

@@ -50,6 +50,14 @@ describe('a project', options, () => {
     expect(await listAfter(sync, ':', 'new')).toBe('./data ./out/build');
   });
 
+  test('is refused as a copy of a worktree', async () => {
+    const sync = await createBuiltProject();
+    await listAfter(sync, 'git -C project worktree add -q ../new', 'new');
+    await expect(listAfter(sync, 'cp -a new copy', 'copy')).rejects.toThrow(
+      'share one git directory',
+    );
+  });
+
   test('keeps its workspace and decisions when it gets a repository', async () => {
     const sync = createProject('rm -r .git; mkdir own; touch own/a');
     sync.uninclude('own');

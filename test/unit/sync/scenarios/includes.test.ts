@@ -34,6 +34,26 @@ describe('an included path', options, () => {
     await expect(sync.run(':', rented)).rejects.toThrow('add --include .;');
   });
 
+  test('that was left out of a grant needs one of its own', async () => {
+    const sync = createProject('mkdir -p out/private; touch out/a out/private/a');
+    const rented = { node: 'two', untrustedIdentity: 'root@first:22' };
+    sync.uninclude('out/private');
+    await sync.run(':', { ...rented, ...INCLUDE });
+    await sync.run(':', { includedPaths: ['out/private'] });
+    await expect(sync.run(':', rented)).rejects.toThrow('add --include out/private;');
+  });
+
+  test('keeps the matches of a pattern whose inclusion was undone', async () => {
+    const sync = createProject("echo '*.pt' >>.gitignore");
+    await sync.run(':', { includedPaths: ['*.pt'] });
+    sync.uninclude("'*.pt'");
+    await sync.run('mkdir out; touch a.pt out/b.pt', INCLUDE);
+    expect({ files: sync.shell('find * -type f'), failures: sync.failures }).toEqual({
+      files: 'out/b.pt',
+      failures: [],
+    });
+  });
+
   test("keeps a deleted file in the node's trash", async () => {
     const sync = createProject('echo 1 >plain');
     await sync.run('mkdir -p out/d; echo 1 >out/d/a; echo 2 >out/b', INCLUDE);

@@ -27,6 +27,12 @@ describe('times', options, () => {
     expect(await sync.run(':').then(() => sync.run('make -s; cat o'))).toBe('2');
   });
 
+  test('a file that is created during a command is newer than its results', async () => {
+    const sync = createProject('mkdir d; touch d/a');
+    await runDuring(sync, 'touch result', 'mkdir e; touch new d/new e/new');
+    expect(sync.shell('find * -newer result | sort | xargs')).toBe('d d/new e e/new new');
+  });
+
   test('an edit of a file that is no longer copied keeps its time', async () => {
     const sync = createProject('echo 1 >input');
     await sync.run(':');
