@@ -84,8 +84,9 @@ async function prepare(
   const { destination, remoteShell, directory } = request;
   const { id, root } = project;
   const submittedId = request.jobId === undefined ? id : (process.env[PROJECT_VARIABLE] ?? id);
-  if (submittedId !== id)
+  if (submittedId !== id) {
     throw new Error(`${root} is no longer the project that the job was submitted in`);
+  }
   migrateLateEdits(project);
   const { filter, given } = rememberIncludes(
     project,

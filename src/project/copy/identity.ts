@@ -66,8 +66,9 @@ function mayKeepId(id: string, root: string): boolean {
   if (record?.isClaimed === false) return record.root === root;
   const lastRoot = record?.root ?? getFirstRoot(id);
   if (readStoredId(lastRoot) !== id || isSameDirectory(lastRoot, root)) return true;
-  if (!isSameDirectory(dirname(requireIdentity(lastRoot)), dirname(requireIdentity(root))))
+  if (!isSameDirectory(dirname(requireIdentity(lastRoot)), dirname(requireIdentity(root)))) {
     return false;
+  }
   throw new Error(
     `${root} and ${lastRoot} share one git directory; make another worktree with git worktree add`,
   );

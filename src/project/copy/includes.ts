@@ -46,8 +46,9 @@ export function rememberIncludes(
 }
 
 function resolveIncluded(root: string, path: string): PathSpec {
-  if (path === 'PATH' && !existsSync(path))
+  if (path === 'PATH' && !existsSync(path)) {
     throw new Error('--include PATH: replace PATH with a path');
+  }
   const spec = parseSpec(root, path);
   if (spec === undefined) {
     throw new Error(`--include ${path}: expected a file or directory in the project, ${root}`);

@@ -6,6 +6,7 @@ import { orUndefined } from '../../core/result.ts';
 import { setModificationTime } from '../../os/blocking-calls.ts';
 import { listNames } from '../../os/read-files.ts';
 import { hasDisposableName } from '../../project/copy/disposable.ts';
+import type { Project } from '../../project/copy/identity.ts';
 import { isAmong } from '../../project/copy/undecided.ts';
 import type { Base } from '../../project/files/base.ts';
 import type { DirectoryEntry, Entry, FileEntry } from '../../project/files/entry.ts';
@@ -14,7 +15,6 @@ import { readLocalEntry, walkTree } from '../../project/files/listing.ts';
 import { joinName } from '../../project/files/names.ts';
 import { selectCopied } from '../compare/file-set.ts';
 import { type Anchor, findTimes } from '../compare/timestamps.ts';
-import type { DownloadContext } from './local-times.ts';
 
 /** A file or a directory, with its local time. */
 type Edit = FileEntry | DirectoryEntry;
@@ -26,7 +26,10 @@ type Edit = FileEntry | DirectoryEntry;
  * @param receivedNames The results, which get a time anyway.
  */
 export function listLateEdits(
-  context: DownloadContext,
+  context: Project & {
+    readonly repositories: readonly string[];
+    readonly outputFiles: readonly string[];
+  },
   base: Base,
   anchors: readonly Anchor[],
   receivedNames: readonly string[],

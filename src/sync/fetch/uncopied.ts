@@ -50,8 +50,9 @@ export async function reportUndecided(
   // The other tasks and the dependents of a job find these files where they are.
   const severity = jobId === undefined ? 'failure' : 'warning';
   const project = { id: projectId, root: local.root };
-  for (const message of takeMissingResults(project, local.filter, directory))
+  for (const message of takeMissingResults(project, local.filter, directory)) {
     report(severity, message);
+  }
 }
 
 async function findUndecidedResults(
