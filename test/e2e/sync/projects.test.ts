@@ -117,8 +117,9 @@ describe('a project', { tags: syncTags }, () => {
       `gate=$(dsh -q --detach -H laptop --cpus 0 sleep 600)
       job=$(dsh --sync --detach -H kepler --after afterany:$gate touch result)
       path=$PWD; mv $path $path-old; git init -q $path; dshctl kill $gate >&2
-      dshctl wait $job; label status echo $?; label files ls $path`,
-      { status: '125', files: '' },
+      until dshctl jobs | grep -q 'no longer the project'; do sleep 0.1; done
+      dshctl kill $job >&2; label files ls $path`,
+      { files: '' },
     ));
 
   test('keeps its fetches and its workspace after a rename', () =>
