@@ -340,7 +340,8 @@ db.close()`;
     await getHosts().install('h1', 'anna');
     expect(await check(`dshctl up h2 >&2; dshctl fetch ${job}`)).toMatch(/\(1 file, 0B\)$/);
     expect(await check(`${PROJECT} finish true; echo $job`)).toBe(`h2:${Number(job.slice(3)) + 1}`);
-    await check('dshctl uninstall');
+    // The records of projects stay, because they hold the user's decisions.
+    await check('dshctl uninstall; cd .local/state; rm -r dsh/projects; rmdir dsh');
     const listLeftovers = 'find ~ -name "*dsh*" ! -name dsh-results ! -path "*/.git/dsh.$UID"';
     for (const host of ['h1', 'h2']) expect(await check(listLeftovers, host)).toBe('');
   });

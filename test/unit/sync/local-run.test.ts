@@ -110,11 +110,15 @@ class World extends LocalSync {
   perform(list: Step['edits'], root: string): void {
     for (const { type, index } of list) {
       this.#serial += 1;
-      // Each machine has files of its own where they are left out, so only writing those is the same.
-      const isUsable = (name: string) => this.findAnswer(name) !== 'left out';
       const all = listEntries(this.twin).filter(({ name }) => name !== '.gitignore');
+      // Each machine has files of its own where they are left out, so only writing those is the same.
+      // An ignored directory needs no answer while it is empty, and so stays where it was made too.
+      const isUsable = ({ name, stats }: (typeof all)[number]) =>
+        this.findAnswer(name) === undefined
+          ? !stats.isDirectory()
+          : this.findAnswer(name) !== 'left out';
       const entries = all.filter(({ name }) =>
-        all.every((each) => !isInTree(each.name, name) || isUsable(each.name)),
+        all.every((each) => !isInTree(each.name, name) || isUsable(each)),
       );
       const pick = (names: readonly string[]) => names[index % names.length];
       const file = pick(entries.filter(({ stats }) => stats.isFile()).map(({ name }) => name));
