@@ -73,7 +73,8 @@ unpack() {
     set -- "$@" "$path"
   done
   # Otherwise, a power failure could leave truncated programs under the final name.
-  sync "$@"
+  # Without an option, some versions of sync flush every disk.
+  for path; do sync -d "$path" || return 1; done
 }
 
 # Tests whether a concurrent installer has won. If not, the directory is what a cleanup of old files has left.

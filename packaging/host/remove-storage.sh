@@ -45,5 +45,5 @@ is_mounted_for_command() {
 }
 
 is_working_directory() {
-  readlink /proc/[0-9]*/cwd | grep -qF "$(readlink -f "$storage")/files/"
+  find /proc/[0-9]*/cwd -maxdepth 0 -printf '%l\n' 2>/dev/null | grep -qF "$(readlink -f "$storage")/files/"
 }

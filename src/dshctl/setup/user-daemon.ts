@@ -123,8 +123,9 @@ async function startLockHolder(directory: string, daemonPid: string): Promise<Ch
   // When a job finishes, Slurm sends SIGTERM to all its processes. The lock holder ignores the
   // signal, because the setup program stays alive only while this child does. If the lock holder
   // exited first, the setup program could exit before handling its own SIGTERM.
-  const script = 'trap "" TERM; exec tail --pid="$0" -f /dev/null';
-  return await startProcess(['sh', '-c', script, daemonPid], {
+  // Some versions of tail wake whenever anyone writes to /dev/null, so it follows a file of its own.
+  const script = 'trap "" TERM; : >>"$1"; exec tail --pid="$0" -f "$1"';
+  return await startProcess(['sh', '-c', script, daemonPid, `${directory}/start.lock`], {
     detached: true,
     cwd: '/',
     stdio: [lock.fd, 'ignore', 'ignore'],
