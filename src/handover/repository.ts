@@ -3,7 +3,7 @@
  * uncommitted changes. It has HEAD, the index and the commits that `git describe` needs, but no
  * earlier files, hooks or configuration of the user's.
  */
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { openFile } from '../os/open-file.ts';
 import type { AccessCheck } from '../export-policy/path-access.ts';
@@ -37,6 +37,9 @@ interface Repository {
   readonly index: readonly IndexEntry[];
 }
 
+/** The size from which an object gets a pack of its own, and the most such packs. */
+const OWN_PACK_BYTES_MIN = 1 << 20;
+const OWN_PACKS_MAX = 50;
 const SUBMODULE_MODE = '160000';
 const REGULAR_FILE_MODE = /^100/;
 const SKIP_WORKTREE_TAG = 'S';
@@ -68,12 +71,13 @@ export function buildRepository(
   checkLayout(project, repository);
   checkFiles(project, repository, policy);
   const objects = listObjects(root, repository);
-  if (sumObjectSizes(root, objects) > bytesMax) {
+  const sizes = readObjectSizes(root, objects);
+  if (sizes.reduce((sum, size) => sum + size, 0) > bytesMax) {
     throw new Error('it would exceed DSH_SNAPSHOT_LIMIT');
   }
 
   writeFiles(path, project, repository);
-  writePack(root, path, objects);
+  writePacks(root, path, objects, sizes);
   writeIndex(project, path, repository.index);
   if (repository.commit) checkDescription(root, path);
   return repository.commit;
@@ -160,10 +164,12 @@ function listObjects(root: string, { commit, history, committed, index }: Reposi
   return [...new Set([...history.objects, tree, ...ids])];
 }
 
-function sumObjectSizes(root: string, ids: readonly string[]): number {
+function readObjectSizes(root: string, ids: readonly string[]): number[] {
   const args = ['cat-file', '--batch-check=%(objectsize)'];
-  const sizes = runGit(root, args, { input: joinLines(ids) }).split('\n');
-  return sizes.reduce((sum, size) => sum + Number(size), 0);
+  return runGit(root, args, { input: joinLines(ids) })
+    .split('\n')
+    .slice(0, -1)
+    .map(Number);
 }
 
 /**
@@ -203,11 +209,29 @@ function listExcludePatterns(project: Tree): string[] {
 }
 
 /**
- * Writes the objects to a pack. It has a fixed name, so that rsync can use that of an earlier
- * snapshot as its basis.
+ * Writes the objects to packs. Their names and times are fixed, so that a snapshot shares each pack
+ * that an earlier one has too. A large object has its own, which outlasts the next commit.
  */
-function writePack(root: string, path: string, ids: readonly string[]): void {
-  const pack = `${path}/objects/pack/pack-snapshot.pack`;
+function writePacks(
+  root: string,
+  path: string,
+  ids: readonly string[],
+  sizes: readonly number[],
+): void {
+  const large = ids.filter((_, at) => sizes[at]! >= OWN_PACK_BYTES_MIN).slice(0, OWN_PACKS_MAX);
+  const others = ids.filter((id) => !large.includes(id));
+  writePack(root, path, 'pack-snapshot', others);
+  for (const id of large) writePack(root, path, `pack-snapshot-${id}`, [id]);
+
+  const directory = `${path}/objects/pack`;
+  for (const name of readdirSync(directory)) {
+    chmodSync(`${directory}/${name}`, 0o444);
+    utimesSync(`${directory}/${name}`, 1, 1);
+  }
+}
+
+function writePack(root: string, path: string, name: string, ids: readonly string[]): void {
+  const pack = `${path}/objects/pack/${name}.pack`;
   using file = openFile(pack, 'w');
   const args = ['pack-objects', '--quiet', '--window=0', '--stdout'];
   runGit(root, args, { input: joinLines(ids), stdio: ['pipe', file.fd, 'pipe'] });

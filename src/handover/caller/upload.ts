@@ -92,7 +92,9 @@ async function uploadRepository(
     ...entry,
     name: join('.git', entry.name),
   }));
-  await send(session, { ...upload, root }, entries, listCopyOptions(upload));
+  // Only a pack has the same time as its earlier copy, and git never changes one.
+  const reuse = upload.basis ? ['--checksum', `--link-dest=${upload.basis}`] : [];
+  await send(session, { ...upload, root }, entries, [...reuse, '--modify-window=-1']);
   return commit;
 }
 

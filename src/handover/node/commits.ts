@@ -12,7 +12,7 @@ interface Commit {
   readonly subject: string;
 }
 
-const SUBMITTED_OBJECT = /^(?:info|pack|pack\/pack-snapshot\.\w+)$/;
+const SUBMITTED_OBJECT = /^(?:info|pack|pack\/pack-snapshot[-\w]*\.\w+)$/;
 
 /** Finds the commits other than `submitted` and its history, even those that no branch or reflog leads to. */
 export function findCommits(snapshot: string, submitted: string): NewCommits {
