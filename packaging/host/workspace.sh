@@ -8,6 +8,7 @@
 #   marker           a link with a random text, which changes when files/NAME has to be created again
 #   mutex            locked while files are listed or copied
 #   incoming.RANDOM  an upload that is not installed yet
+#   basis            files that the next upload can build on, such as those of an interrupted one
 #   listing.*        the last scripts of print_changes, and their output
 #   sortRANDOM       a temporary file of that function, like incoming.listing
 #   trash/TIME       the included or ignored files that the user has deleted
@@ -27,7 +28,7 @@ require_programs() {
   for each in git:git rsync:rsync flock:util-linux find:findutils grep:grep sed:sed; do
     command -v "${each%:*}" >/dev/null || fail_missing "${each%:*}" "${each#*:}"
   done
-  for each in cat chmod comm ln mkdir mktemp mv readlink rm rmdir sha256sum sort sync touch uname; do
+  for each in cat chmod comm cp ln mkdir mktemp mv readlink rm rmdir sha256sum sort sync touch uname; do
     command -v "$each" >/dev/null || fail_missing "$each" coreutils
   done
   # BusyBox and old versions lack some options. None of these commands changes a file.
@@ -41,9 +42,9 @@ require_programs() {
 }
 
 has_coreutils_options() {
-  touch -chm -r / -d '-0.000001 seconds' /proc/self/nonexistent &&
+  touch -chm -d @1.000001 /proc/self/nonexistent &&
     sha256sum -z /dev/null &&
-    sync -f --version &&
+    sync -d --version &&
     mv -f -t / --version &&
     rmdir --ignore-fail-on-non-empty --version
 }
@@ -107,16 +108,21 @@ hide_enclosing_repository() (
   done
 )
 
-# Takes the project's name, and one that it keeps if it already has it. Prints its path, the lock file, that file's time
-# before and after this call, the marker, and whether a command is running.
+# Takes the project's name, and one that it keeps if it already has it. Prints the workspace's real path, whether it has
+# a basis, the project's path, the lock file, that file's time before and after this call, the marker, and whether a
+# command is running.
 enter_workspace() {
   [ -e "$lock" ] || fail 'the workspace has been deleted'
-  remove_uploads
-  [ ! -d "$storage/files/$2" ] || shift
-  [ -d "$storage/files/$1" ] || rm -f "$storage/marker"
-  mkdir -p "$storage/files/$1"
-  [ -L "$storage/marker" ] || ln -s "$(mktemp -u XXXXXXXXXX)" "$storage/marker"
-  cd -P "$storage/files/$1"
+  cd -P "$storage"
+  keep_interrupted_upload
+  if [ -d basis ]; then printf '%s\0basis\0' "$PWD"; else printf '%s\0none\0' "$PWD"; fi
+  [ ! -d "files/$2" ] || shift
+  if [ ! -d "files/$1" ]; then
+    rm -f marker
+    mkdir -p "files/$1"
+  fi
+  [ -L marker ] || ln -s "$(mktemp -u XXXXXXXXXX)" marker
+  cd -P "./files/$1"
   [ -r . ] || fail "$PWD is unreadable"
   printf '%s\0' "$PWD"
   find "$lock" -printf '%p\0%T@\0'
@@ -125,10 +131,20 @@ enter_workspace() {
   if is_idle; then printf 'idle\0'; else printf 'busy\0'; fi
 }
 
+# Makes the files of an interrupted upload the basis of the next one.
+keep_interrupted_upload() {
+  for each in incoming.*/; do
+    [ ! -d "$each" ] || { rm -rf basis && mv "$each" basis; } 2>/dev/null || :
+  done
+}
+
+# Takes a file, a directory of the basis, and the path of a copy there. Without it, the upload only takes longer.
+copy_basis() { { mkdir -p "$2" && cp "$1" "$3"; } 2>/dev/null || :; }
+
 is_idle() { flock -n 7 7>>"$lock"; }
 
 # Removes all temporary files. The rsync of a killed upload may still be writing. The next call then removes the rest.
-remove_uploads() { rm -rf "$storage"/incoming.* "$storage"/sort?????? 2>/dev/null || :; }
+remove_uploads() { rm -rf "$storage"/incoming.* "$storage/basis" "$storage"/sort?????? 2>/dev/null || :; }
 
 # Prints how the sorted output of a script differs from last time, for src/sync/node/listing-cache.ts. Takes the listing's
 # name, the hashes of the caller's copy and of the script, and the script itself if it is new. Prints the new hash,
@@ -214,10 +230,9 @@ print_changed() {
   done 2>/dev/null
 }
 
-# Prints "LINK PATH" for each file that is open or mapped for writing, if a command holds the lock. LINK is relative to
-# /proc, and PATH is empty if the file has just been closed.
+# Prints "LINK PATH" for each file that is open or mapped for writing. LINK is relative to /proc, and PATH is empty if the
+# file has just been closed.
 print_writers() (
-  if is_idle; then exit 0; fi
   cd /proc 2>/dev/null || exit 0
   find [0-9]*/fd [0-9]*/map_files -maxdepth 1 -perm -u=w -lname '/*' -printf '%p %l\0' 2>/dev/null || :
 )
@@ -231,10 +246,20 @@ print_proc_files() {
 # Prints "INODE PATH" for each argument that is a regular file.
 print_inodes() { find "$@" -maxdepth 0 -type f -printf '%i %p\0' 2>/dev/null || :; }
 
-# Sets $clock to a file that has the current time of the workspace's filesystem.
+# Sets $clock to the current time of the workspace's filesystem, in microseconds.
 read_clock() {
-  clock=$storage/mutex
-  touch "$clock"
+  touch "$storage/mutex"
+  clock=$(find "$storage/mutex" -printf %T@)
+  fraction=${clock#*.}000000
+  clock=${clock%.*}${fraction%"${fraction#??????}"}
+}
+
+# Takes an age in microseconds and some files, and dates them that much before $clock. The coreutils disagree on the
+# meaning of relative times.
+touch_aged() {
+  time=$((clock - $1))
+  shift
+  touch -chm -d "@${time%??????}.${time#"${time%??????}"}" "$@"
 }
 
 # Takes a directory, which is created, and the files to move there.

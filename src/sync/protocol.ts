@@ -47,6 +47,8 @@ export interface SyncRequest extends Omit<InspectionRequest, 'checksDecisions'> 
   readonly busyLockPaths: readonly string[];
   /** The workspace to fetch from, as the first request returned it. Absent before the command. */
   readonly prepared?: PreparedWorkspace | undefined;
+  /** Whether the command has exited with 0. */
+  readonly hasSucceeded?: boolean;
 }
 
 /** A workspace that is ready for a command. */

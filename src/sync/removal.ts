@@ -11,6 +11,7 @@ import type { Entry } from '../project/files/entry.ts';
 import { isForbiddenName } from '../project/files/fetchable.ts';
 import { readReachableEntry } from '../project/files/listing.ts';
 import { isBytecode } from '../project/files/names.ts';
+import { removeAbandonedStaging } from '../project/receive/staging.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
 import { removeListings } from './node/listing-cache.ts';
 import { migrateTrash } from './compare/migration.ts';
@@ -71,6 +72,7 @@ export async function removeWorkspace(
     if (projectId !== undefined) {
       forgetHost(projectId, destination);
       migrateTrash(record, projectId);
+      removeAbandonedStaging(findLastRoot(projectId));
     }
     removeRecord(record);
     const trash = projectId && locateTrash(projectId);

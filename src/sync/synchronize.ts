@@ -6,8 +6,10 @@ import { describeRemoval } from '../installation/node-storage.ts';
 import { createMatcher, formatSpec, type PathSpec } from '../project/copy/decisions.ts';
 import { sumSizes } from '../project/files/entry.ts';
 import { listAllAncestors } from '../project/files/names.ts';
+import { removeAbandonedStaging } from '../project/receive/staging.ts';
 import type { CommandContext, Comparison } from './compare/comparison.ts';
 import { findChanges } from './fetch/changes.ts';
+import { reportProblems } from './fetch/problems.ts';
 import { reportUndecided } from './fetch/uncopied.ts';
 import { reportUnresolved } from './state/conflicts.ts';
 import { fetchChanges } from './fetch/fetch.ts';
@@ -64,10 +66,15 @@ export function prepareWorkspace(
       const listing = attempt === 0 ? project.listing : undefined;
       const view = { ...project, files, listing };
       const comparison = await compare(workspace, view, record, coverDeleted(files, record));
-      const outcome = await fetchChanges(comparison, findChanges(comparison), 'before');
+      const { outcome, problems } = await fetchChanges(
+        comparison,
+        findChanges(comparison),
+        'before',
+      );
       if (!project.isShared && !workspace.isInUse) record.pendingCommandCount = 0;
       if (outcome !== 'unchanged') saveRecord(record);
       clearUnfetched(workspace.lockPath);
+      if (problems.size === 0) removeAbandonedStaging(files.root);
       if (outcome === 'conflict') {
         throw new Error(
           'the command was not started, because earlier results had a conflict; run it again, either after dshctl accept, or without that to keep your own files',
@@ -82,7 +89,7 @@ export function prepareWorkspace(
       if (!isCovered) continue;
       // This follows the fetch, so that the limit never holds back an included result.
       checkProjectSize(files);
-      if (!(await sendChanges({ ...comparison, local: files }))) continue;
+      if (!(await sendChanges({ ...comparison, local: files }, new Set(problems.keys())))) continue;
       reportUnresolved(project.projectId, project.report);
       reportUnfetched(project.projectId, project.report);
       record.pendingCommandCount += 1;
@@ -105,7 +112,7 @@ export function collectResults(
   workspace: Workspace,
   project: ProjectView,
   { start, given }: PreparedWorkspace,
-  request: Pick<SyncRequest, 'directory' | 'jobId'>,
+  request: Pick<SyncRequest, 'directory' | 'jobId' | 'hasSucceeded'>,
 ): Promise<void> {
   return withSyncRecord(workspace.lockPath, async (record) => {
     detectRestore(record, workspace);
@@ -119,7 +126,9 @@ export function collectResults(
     }
     const comparison = await compare(workspace, project, record);
     const changes = findChanges(comparison);
-    await fetchChanges(comparison, changes, 'after');
+    const phase = request.hasSucceeded ? 'after-success' : 'after-failure';
+    const { problems } = await fetchChanges(comparison, changes, phase);
+    reportProblems(comparison, problems);
     record.pendingCommandCount = Math.max(record.pendingCommandCount - 1, 0);
     saveRecord(record);
     reportMissingIncludes(comparison, given);

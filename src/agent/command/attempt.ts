@@ -87,12 +87,12 @@ export class Attempt {
     return { type: 'fenced', fence };
   }
 
-  async closeFiles(): Promise<CommandEvent> {
+  async closeFiles(hasSucceeded: boolean): Promise<CommandEvent> {
     const { files, channel } = this.prepared;
     if (this.#invocation.request.verbosity > 0 && files.reportTraffic && channel.isConnected()) {
       await succeedsWithin(files.reportTraffic(), TRAFFIC_REPORT_TIMEOUT_MS).catch(() => {});
     }
-    return files.close!().then(
+    return files.close!(hasSucceeded).then(
       () => ({ type: 'closed', hints: this.#hints }),
       (error: Error) => {
         logIfBug(error);

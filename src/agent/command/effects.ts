@@ -104,7 +104,7 @@ function perform(resources: Resources, effect: Effect): EffectResult {
     case 'fence':
       return attempt!.fence(effect.timeoutMs);
     case 'close-files':
-      return attempt!.closeFiles();
+      return attempt!.closeFiles(effect.hasSucceeded);
     case 'roll-back':
       return attempt!.rollBack();
     case 'release':

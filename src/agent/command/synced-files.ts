@@ -34,6 +34,9 @@ interface Sync extends SyncTarget {
   readonly controller: AbortController;
 }
 
+/** What tells the request after a command from the one before it. */
+type Phase = Pick<SyncRequest, 'prepared' | 'hasSucceeded'>;
+
 const WAIT_NOTICE_MS = 3000;
 
 /** The workspaces of the commands that are running. */
@@ -54,7 +57,7 @@ export async function prepareSyncedFiles(
   const abort = (): void => sync.controller.abort();
   if (request.clientSocket?.destroyed) abort();
   request.clientSocket?.once('close', abort);
-  const outcome = await enqueue(sync, undefined, (message) => reply({ type: 'error', message }));
+  const outcome = await enqueue(sync, {}, (message) => reply({ type: 'error', message }));
   request.clientSocket?.off('close', abort);
   if (outcome.kind === 'done') return createFiles(sync, outcome.value, launchParameters);
 
@@ -92,10 +95,10 @@ function createFiles(
       onFailure = (message) => listener({ kind: 'failure', message });
     },
     isTransferring: () => isFetching,
-    async close() {
+    async close(hasSucceeded) {
       running.delete(prepared);
       isFetching = true;
-      const outcome = await enqueue(sync, prepared, onFailure);
+      const outcome = await enqueue(sync, { prepared, hasSucceeded }, onFailure);
       if (outcome.kind === 'error') await markUnfetched(prepared, sync.node);
       stopFetching(outcome.kind === 'error' ? outcome.message : undefined);
     },
@@ -123,7 +126,7 @@ function adaptCommand(command: Uint8Array, { moves }: PreparedWorkspace): Uint8A
 /** Performs a request after the earlier ones for the same directory. Never rejects. */
 async function enqueue(
   sync: Sync,
-  prepared: PreparedWorkspace | undefined,
+  phase: Phase,
   onFailure: (message: string) => void,
 ): Promise<SyncOutcome<PreparedWorkspace>> {
   const { invocation, node, channel } = sync;
@@ -134,7 +137,7 @@ async function enqueue(
 
   const outcome = await runInTurn(`${channel.destination}\0${request.directory}`, () => {
     clearTimeout(timer);
-    return copy(sync, prepared, onFailure);
+    return copy(sync, phase, onFailure);
   });
   releaseLease();
   return outcome;
@@ -143,7 +146,7 @@ async function enqueue(
 /** Performs a request, shows what it reports, and explains a long silence. */
 async function copy(
   sync: Sync,
-  prepared: PreparedWorkspace | undefined,
+  phase: Phase,
   onFailure: (message: string) => void,
 ): Promise<SyncOutcome<PreparedWorkspace>> {
   const { invocation, node, channel, controller } = sync;
@@ -163,7 +166,7 @@ async function copy(
     const { environment } = readCommandText(request.command);
     const countTraffic = (pid: number) => traffic.includeSession(pid);
     const options = { environment, report, logStack, countTraffic, signal: controller.signal };
-    return await runSyncRequest(await buildRequest(sync, prepared), options);
+    return await runSyncRequest(await buildRequest(sync, phase), options);
   } finally {
     clearTimeout(timer);
     isSilent = false;
@@ -172,7 +175,7 @@ async function copy(
 
 async function buildRequest(
   { invocation, node, channel, untrustedIdentity }: SyncTarget,
-  prepared: PreparedWorkspace | undefined,
+  phase: Phase,
 ): Promise<SyncRequest> {
   const { request, services } = invocation;
   const { command, directory, includedPaths, allowedPaths, remoteShell } = request;
@@ -194,6 +197,6 @@ async function buildRequest(
     rules: await findCommandRules({ home, context, allowedPaths }, readLocalMounts()),
     outputFiles: request.outputFiles,
     busyLockPaths: [...running].map(({ lockPath }) => lockPath),
-    prepared,
+    ...phase,
   };
 }

@@ -96,7 +96,7 @@ function handleFence(
 }
 
 function closeFiles({ effects }: Transition, run: Run, frame: FinalFrame): Phase {
-  effects.push({ type: 'close-files' });
+  effects.push({ type: 'close-files', hasSucceeded: isSuccess(frame) });
   return { name: 'stopping', run, awaits: 'close', frame };
 }
 

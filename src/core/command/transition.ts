@@ -80,7 +80,7 @@ export type CommandEffect =
   /** Fences the run. `fenced`. The timeout limits the wait for a local disk. */
   | Message<'fence', { timeoutMs: number }>
   /** Closes the run's files. `closed` or `close-failed`. */
-  | Message<'close-files'>
+  | Message<'close-files', { hasSucceeded: boolean }>
   /** Undoes the journal of the last fence. `rolled-back` or `rollback-failed`. */
   | Message<'roll-back'>
   /**

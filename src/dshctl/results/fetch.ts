@@ -187,7 +187,7 @@ async function receive(id: string, results: JobResults): Promise<readonly Instal
   });
 
   reportRemovals(id, steps, keptNames);
-  const shrunk = describeShrunk(steps, id, locateTrash(id));
+  const shrunk = describeShrunk(steps, id);
   if (shrunk) printDiagnostic(shrunk);
   if (error instanceof InstallError) {
     throw new Error(`${error.message}; fix that, or ${CHOOSE_DIRECTORY}`, {

@@ -40,7 +40,7 @@ const digestsSchema = v.array(v.tuple([v.string(), v.string()]));
  */
 export async function listResults(
   session: HandoverSession,
-  { directory: root, submitted }: HandoverRecord,
+  { root: project, directory: root, submitted }: HandoverRecord,
 ): Promise<JobResults> {
   const readDigests = async (names: readonly string[]) =>
     v.parse(digestsSchema, await session.call('hash', root, names));
@@ -57,7 +57,13 @@ export async function listResults(
     entries: results.filter((entry) => !skippedLinks.has(entry.name)),
     skippedLinks,
     removedNames: listRemoved(entries, submitted),
-    download: (names, to) => receiveFiles(session.peer, { names, from: root, to }),
+    lister: 'node',
+    download: (names, to, bases) =>
+      receiveFiles(session.peer, { names, from: root, to }, { bases }),
+    findOriginal(name) {
+      const digest = submitted.find((each) => each.name === name)?.digest;
+      return digest && readLocalDigest(project, name) === digest ? `${project}/${name}` : undefined;
+    },
     readDigests,
     listChanging,
   };

@@ -26,6 +26,9 @@ export class InterruptedError extends Error {
   }
 }
 
+/** The name of the directories in which an interrupted download leaves a file. No result has it. */
+export const PARTIAL_DIRECTORY_NAME = '.dsh-fetch-partial';
+
 /** The signals that interrupt a transfer. */
 export const INTERRUPTING_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
@@ -65,16 +68,36 @@ export function sendFiles(
  * Copies regular files from the node, which cannot make rsync create links or set special modes.
  * A file that a running job removes or truncates meanwhile is no error, and may not arrive.
  *
- * @param signal Interrupts the transfer.
+ * @param options.bases Directories whose files rsync builds on, if they have the same names.
+ * @param options.signal Interrupts the transfer.
  * @throws Like `sendFiles`. The files that have arrived by then are complete.
  */
 export function receiveFiles(
   peer: RsyncPeer,
   { names, from, to }: FileList,
-  signal?: AbortSignal,
+  { bases, signal }: { readonly bases: readonly string[]; readonly signal?: AbortSignal },
 ): Promise<void> {
-  const args = ['--ignore-missing-args', '--chmod=Du+rwx,Fu+r', `node:${from}/`, to];
+  const args = [
+    '--ignore-missing-args',
+    '--chmod=Du+rwx,Fu+r',
+    `--partial-dir=${PARTIAL_DIRECTORY_NAME}`,
+    ...listBasisOptions(bases),
+    // A file would otherwise get the whole mode of its basis.
+    '--executability',
+    `node:${from}/`,
+    to,
+  ];
   return runRsync(peer, names, args, { abortSignal: signal, mayShrink: true });
+}
+
+/** Returns the options with which directories are only a basis, because sizes and times prove nothing. */
+export function listBasisOptions(bases: readonly string[]): string[] {
+  return ['--ignore-times', ...bases.map((path) => `--copy-dest=${path}`)];
+}
+
+/** Returns whether a transfer has failed because of ENOSPC or EDQUOT. */
+export function isOutOfSpace({ message }: Error): boolean {
+  return /\((?:28|122)\)/.test(message);
 }
 
 async function runRsync(

@@ -1,25 +1,18 @@
 /** Keeps the files that a transfer takes out of a project, because each may be the only copy. */
-import {
-  copyFileSync,
-  lstatSync,
-  mkdirSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  utimesSync,
-} from 'node:fs';
+import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { syncFilesystem } from '../../os/blocking-calls.ts';
 import { hasCode } from '../../os/system-error.ts';
+import { copyDurably } from './durable-copy.ts';
 import { readEntry } from './listing.ts';
 import { listAncestors } from './names.ts';
 
 /**
  * Moves a file or a link to `trash/name`. If that is taken, it becomes `trash/~2~/name`, and so on.
  *
+ * @returns Its new path.
  * @throws If it cannot be moved. It then stays where it is.
  */
-export function moveToTrash(root: string, name: string, trash: string): void {
+export function moveToTrash(root: string, name: string, trash: string): string {
   const destination = `${trash}/${findFreeName(trash, name)}`;
   mkdirSync(dirname(destination), { recursive: true, mode: 0o700 });
   try {
@@ -28,6 +21,7 @@ export function moveToTrash(root: string, name: string, trash: string): void {
     if (!hasCode(error, 'EXDEV')) throw error;
     moveAcrossFilesystems(root, name, destination);
   }
+  return destination;
 }
 
 function findFreeName(trash: string, name: string): string {
@@ -44,19 +38,10 @@ function isFree(trash: string, name: string): boolean {
 }
 
 function moveAcrossFilesystems(root: string, name: string, destination: string): void {
-  const source = `${root}/${name}`;
-  const entry = readEntry(root, name)!;
-  if (entry.kind === 'link') {
-    symlinkSync(entry.text, destination);
-  } else {
-    const { atime, mtime } = lstatSync(source);
-    // On failure, this removes the partial copy.
-    copyFileSync(source, destination);
-    utimesSync(destination, atime, mtime);
-  }
-  syncFilesystem(dirname(destination));
-  if (readEntry(root, name)?.version !== entry.version) {
+  const { version } = readEntry(root, name)!;
+  copyDurably(`${root}/${name}`, destination);
+  if (readEntry(root, name)?.version !== version) {
     throw new Error('it has just been changed locally');
   }
-  rmSync(source);
+  rmSync(`${root}/${name}`);
 }

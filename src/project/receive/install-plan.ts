@@ -45,6 +45,8 @@ export type InstallStep = { readonly entry: Entry } & (
       readonly linkText?: string;
       /** Whether the replaced file goes to the trash. */
       readonly keepsPrevious?: boolean;
+      /** Where it has gone, once the step is performed. */
+      readonly keptPath?: string | undefined;
       /** The modification time, if it is not the node's. */
       readonly timeNs?: bigint;
     }

@@ -1,5 +1,6 @@
 /** Changes a target as `install-plan.ts` has decided. */
-import { lstatSync, mkdirSync, renameSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
+import { lstatSync, mkdirSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
 import { setModificationTime } from '../../os/blocking-calls.ts';
 import { describeError } from '../../os/system-error.ts';
@@ -16,7 +17,8 @@ import {
 } from './install-plan.ts';
 import { readEntry, readReachableEntry } from '../files/listing.ts';
 import type { Listing } from '../files/reconcile.ts';
-import type { Staging } from './staging.ts';
+import { type FileChange, mayBeJournal } from './problems.ts';
+import { moveIntoPlace, type Staging } from './staging.ts';
 import { moveToTrash } from '../files/trash.ts';
 
 /** The steps that have been performed, and why the others were not. */
@@ -42,8 +44,9 @@ export class InstallError extends Error {}
 type Step<Action> = Extract<InstallStep, { action: Action }>;
 
 /**
- * Performs the steps of a plan without conflicts, and stops at the first that fails. Each step checks
- * the target again, because the user or an earlier step may have changed it since the listing.
+ * Performs the steps of a plan without conflicts. One that fails stops only those that depend on it.
+ * Each step checks the target again, because the user or an earlier step may have changed it since
+ * the listing.
  *
  * @returns Also the updates that record the performed steps in the base.
  */
@@ -51,17 +54,41 @@ export function performSteps(
   installation: Installation,
   steps: readonly InstallStep[],
 ): InstallResult & { readonly updates: readonly BaseUpdate[] } {
-  const updates: BaseUpdate[] = [];
-  for (const [index, step] of steps.entries()) {
+  const [performed, updates]: [InstallStep[], BaseUpdate[]] = [[], []];
+  const failures = new Map<string, FileChange[]>();
+  let error: InstallError | undefined;
+  for (const step of steps) {
+    const change = toFileChange(step);
+    const { name } = step.entry;
+    if (change && failures.get(dirname(name))?.some((each) => mayBeJournal(change, each))) continue;
     try {
+      const keptPath = step.action === 'install' ? keepPrevious(installation, step) : undefined;
       const update = performStep(installation, step);
       if (update) updates.push(update);
+      performed.push(step.action === 'install' ? { ...step, keptPath } : step);
     } catch (cause) {
-      const message = `cannot update ${step.entry.name}: ${describeError(cause)}`;
-      return { steps: steps.slice(0, index), updates, error: new InstallError(message, { cause }) };
+      error ??= new InstallError(`cannot update ${name}: ${describeError(cause)}`, { cause });
+      if (change) failures.getOrInsert(dirname(name), []).push(change);
     }
   }
-  return { steps, updates };
+  return { steps: performed, updates, error };
+}
+
+function toFileChange(step: InstallStep): FileChange | undefined {
+  const { name, kind } = step.entry;
+  if (kind === 'directory') return undefined;
+  if (step.action === 'install') return { name, effect: step.isNew ? 'create' : 'replace' };
+  return step.action === 'remove' ? { name, effect: 'remove' } : undefined;
+}
+
+/** Moves the file that a step replaces to the trash, if it is to be kept. Returns its path there. */
+function keepPrevious(
+  { staging, trash, local }: Installation,
+  { entry: { name }, keepsPrevious }: Step<'install'>,
+): string | undefined {
+  if (!keepsPrevious) return undefined;
+  checkAsListed(staging.target, local, name);
+  return moveToTrash(staging.target, name, trash);
 }
 
 function performStep(installation: Installation, step: InstallStep): BaseUpdate | undefined {
@@ -88,7 +115,7 @@ function remove(installation: Installation, { name, kind }: Entry): void {
 
 /** Installs a result. Returns its local version, unless it has already been changed again. */
 function install(installation: Installation, step: Step<'install'>): string | undefined {
-  const { staging, trash, local } = installation;
+  const { staging, local } = installation;
   const { target } = staging;
   const { entry, linkText, isNew } = step;
   createDirectories(target, entry);
@@ -98,10 +125,10 @@ function install(installation: Installation, step: Step<'install'>): string | un
   if (step.timeNs !== undefined) setModificationTime(`${staging.path}/${stagedName}`, step.timeNs);
   const staged = readEntry(staging.path, stagedName);
   if (!staged) throw new Error('it has not arrived');
-  if (!isNew) checkAsListed(target, local, entry.name);
-  else if (readEntry(target, entry.name)) throw new Error('it has just been created locally');
-  if (step.keepsPrevious) moveToTrash(target, entry.name, trash);
-  renameSync(`${staging.path}/${stagedName}`, `${target}/${entry.name}`);
+  moveIntoPlace(staging, stagedName, entry.name, () => {
+    if (!isNew && !step.keepsPrevious) checkAsListed(target, local, entry.name);
+    else if (readEntry(target, entry.name)) throw new Error('it has just been created locally');
+  });
   return linkText ?? findVersion(staged, readEntry(target, entry.name));
 }
 

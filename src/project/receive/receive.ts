@@ -8,8 +8,9 @@ import { formatNames } from '../../core/text/name-list.ts';
 import { acquireLock, syncFilesystem } from '../../os/blocking-calls.ts';
 import { type Base, type BaseUpdate, type RemoteChanges, updateBase } from '../files/base.ts';
 import { readDigests } from '../files/digest.ts';
-import type { Entry } from '../files/entry.ts';
+import type { Entry, Lister } from '../files/entry.ts';
 import { isAtOrBelow } from '../files/names.ts';
+import { prepareBases } from './basis.ts';
 import { type FileUpdate, selectDeferred } from './deferral.ts';
 import { isPrefix } from '../files/file-prefix.ts';
 import { type Installation, type InstallResult, performSteps } from './install.ts';
@@ -22,16 +23,24 @@ import {
   selectNames,
 } from './install-plan.ts';
 import { planSafely } from './refusals.ts';
-import { InterruptedError, INTERRUPTING_SIGNALS } from '../files/rsync.ts';
-import { createStaging, locateStaging, removeStaging, type Staging } from './staging.ts';
+import { InterruptedError, INTERRUPTING_SIGNALS, isOutOfSpace } from '../files/rsync.ts';
+import { locateStaging, openStaging, removeStaging, type Staging } from './staging.ts';
 import { listTarget, type Target } from './target.ts';
 
 /** A project's copy on a node, and how it differs from the base. */
 export interface Source extends RemoteChanges {
   /** The absolute path on the node. */
   readonly root: string;
-  /** Copies regular files into a new directory. If it rejects, those that have arrived are complete. */
-  download(names: readonly string[], directory: string): Promise<void>;
+  /** The program whose format the versions have. */
+  readonly lister: Lister;
+  /**
+   * Copies regular files into a new directory. If it rejects, those that have arrived are complete.
+   *
+   * @param bases Directories with earlier versions of some of the files.
+   */
+  download(names: readonly string[], directory: string, bases: readonly string[]): Promise<void>;
+  /** Returns the path of a local file that the node was given under this name, if it is unchanged. */
+  findOriginal?(name: string): string | undefined;
   /** Runs `readDigests` on the node. */
   readDigests(names: readonly string[]): Promise<readonly (readonly [string, string])[]>;
   /** Returns the names of those files that have changed since the listing, or are open for writing. */
@@ -65,21 +74,22 @@ export async function receiveResults(
   state: ReceiverState,
 ): Promise<InstallResult> {
   const staging = locateStaging(target.path, source.root);
-  removeStaging(staging);
   const listings = await compareSides(source, target, state.base);
   const { steps, updates } = planInstallation(listings);
   const conflicts = steps.filter(isConflict);
   if (conflicts.length > 0) return { steps: conflicts };
   if (steps.length === 0 && !target.addsSteps) {
+    removeStaging(staging);
     state.save(updateBase(state.base, updates));
     return { steps };
   }
 
   return withStaging(staging, async () => {
-    const staged = await download(source, staging, listings, selectNames(steps, 'download'));
+    const staged = await download(source, staging, listings, selectEntries(steps, 'download'));
     using _lock = state.lockPath ? acquireLock(state.lockPath) : undefined;
     const outcome = commit(staging, target, state, staged);
-    return { steps: outcome.steps, error: staged.error ?? outcome.error };
+    const isResumable = staged.error !== undefined && !isOutOfSpace(staged.error);
+    return { steps: outcome.steps, error: staged.error ?? outcome.error, isResumable };
   });
 }
 
@@ -102,28 +112,30 @@ async function compareSides(source: Source, target: Target, base: Base): Promise
 }
 
 /**
- * Calls `use` with the staging directory, and then removes it. Defers the signals that would
- * otherwise leave it behind.
+ * Calls `use` with the staging directory, and then removes it, unless the next transfer can resume
+ * from it. Defers the signals that would interrupt an installation.
  */
 async function withStaging(
   staging: Staging,
-  use: () => Promise<InstallResult>,
+  use: () => Promise<InstallResult & { readonly isResumable: boolean }>,
 ): Promise<InstallResult> {
   let interruption: Error | undefined;
   const onSignal = (): void => {
     interruption = new InterruptedError();
   };
 
-  createStaging(staging);
+  using _lock = openStaging(staging);
+  let isKept = false;
   for (const signal of INTERRUPTING_SIGNALS) process.on(signal, onSignal);
   try {
-    const { steps, error } = await use();
+    const { steps, error, isResumable } = await use();
+    isKept = isResumable;
     // A signal's handler runs only in the event loop.
     await setImmediate();
     return { steps, error: interruption ?? error };
   } finally {
     for (const signal of INTERRUPTING_SIGNALS) process.off(signal, onSignal);
-    removeStaging(staging);
+    if (!isKept) removeStaging(staging);
   }
 }
 
@@ -131,9 +143,12 @@ async function download(
   source: Source,
   staging: Staging,
   listings: Listings,
-  names: readonly string[],
+  entries: readonly Entry[],
 ): Promise<Download> {
-  const error = await source.download(names, staging.files).then(
+  const files = entries.filter((entry) => entry.kind === 'file');
+  const names = files.map(({ name }) => name);
+  const bases = prepareBases(staging, listings, files, source);
+  const error = await source.download(names, staging.files, bases).then(
     () => undefined,
     (cause: Error) => cause,
   );
@@ -258,16 +273,13 @@ export function describeDeferred(steps: readonly InstallStep[], node: string): s
  *
  * @param author The job or command that has changed them.
  */
-export function describeShrunk(
-  steps: readonly InstallStep[],
-  author: string,
-  trash: string,
-): string | undefined {
-  const shrunk = steps.filter((step) => step.action === 'install' && step.keepsPrevious);
+export function describeShrunk(steps: readonly InstallStep[], author: string): string | undefined {
+  const shrunk = steps.filter((step) => step.action === 'install').filter((step) => step.keptPath);
+  if (shrunk.length === 0) return undefined;
   const names = formatNames(shrunk.map(({ entry }) => entry.name));
-  return names
-    ? `${author} has made ${names} smaller; the previous copy is in ${trash}`
-    : undefined;
+  const paths = formatNames(shrunk.map(({ keptPath }) => keptPath!));
+  const copies = shrunk.length > 1 ? 'copies are' : 'copy is';
+  return `${author} has made ${names} smaller; the previous ${copies} ${paths}`;
 }
 
 function isConflict({ action }: InstallStep): boolean {

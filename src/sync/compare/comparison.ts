@@ -36,6 +36,8 @@ export interface UploadSides {
   readonly absentNames: readonly string[];
   /** The absent names that are included or ignored, so that git cannot restore them. */
   readonly preciousNames: ReadonlySet<string>;
+  /** The names whose remote change could not be fetched. The command gets the node's version. */
+  readonly unfetchedNames: ReadonlySet<string>;
   readonly remote: Pick<RemoteListing, 'entries' | 'prunedNames' | 'openNames'>;
   /** Whether other commands are running. Their changes then stay, unless the user has edited the file. */
   readonly isShared: boolean;

@@ -6,6 +6,7 @@ import {
   parseBase,
 } from '../../project/files/base.ts';
 import { readDigest } from '../../project/files/digest.ts';
+import { parseFileVersion } from '../../project/files/entry.ts';
 import { readLocalEntry } from '../../project/files/listing.ts';
 import { settleDownloads } from '../../project/receive/target.ts';
 import type { Comparison } from './comparison.ts';
@@ -32,6 +33,7 @@ export async function recoverRecord(comparison: Comparison): Promise<void> {
   record.base = settleDownloads(local.root, record.base);
   await settleUploads(comparison);
   expireRejections(comparison);
+  rejectCrashedFiles(comparison);
   migrateRemovals(comparison);
   forgetWipedFiles(comparison);
   forgetDeletedOpenFiles(comparison);
@@ -66,6 +68,25 @@ function expireRejections({ record, remote }: Comparison): void {
     record,
     outdated.map((name) => ({ type: 'expire', name })),
   );
+}
+
+/**
+ * Finds the uploads that a crash of the node has truncated, so that they are sent again instead of
+ * being taken for results. No program changes a size without changing the file's ctime.
+ */
+function rejectCrashedFiles({ record, remote }: Comparison): void {
+  const updates = [...remote.entries.values()].flatMap((entry): BaseUpdate[] => {
+    const { name, size, version } = entry;
+    const recorded = record.base.common.get(name)?.remoteVersion;
+    if (entry.kind !== 'file' || recorded === undefined || recorded === version) return [];
+    const { mtimeMs, ctimeMs } = parseFileVersion('find', recorded);
+    const isUntouched = entry.mtimeMs === mtimeMs && entry.ctimeMs <= ctimeMs;
+    // A writer may truncate a file within the same tick, but then its two times are equal.
+    const isDamaged = isUntouched && mtimeMs !== ctimeMs && size < Number.parseInt(recorded, 10);
+    const rejection = { remoteVersion: version, reason: 'conflict' } as const;
+    return isDamaged ? [{ type: 'reject', name, rejection }] : [];
+  });
+  applyUpdates(record, updates);
 }
 
 /** Forgets the files that a wipe has taken, so that they are sent again instead of being removed locally. */

@@ -146,6 +146,7 @@ function createSource(
   return {
     ...results,
     root: manifest.remoteRoot,
+    lister: 'find',
     async download(names, to) {
       for (const name of names) {
         mkdirSync(dirname(`${to}/${name}`), { recursive: true });

@@ -1,5 +1,6 @@
 /** Brings a workspace's changes into the project, with the code that `dshctl fetch` uses too. */
 import { formatNames } from '../../core/text/name-list.ts';
+import { findBug } from '../../os/system-error.ts';
 import {
   agreeOnDirectory,
   type Base,
@@ -9,29 +10,31 @@ import {
 } from '../../project/files/base.ts';
 import type { DirectoryEntry } from '../../project/files/entry.ts';
 import { selectNeighbors } from '../../project/files/names.ts';
+import { InterruptedError } from '../../project/files/rsync.ts';
 import { type InstallStep, selectNames } from '../../project/receive/install-plan.ts';
 import { describeDeferred } from '../../project/receive/receive.ts';
-import { checkSizeLimit, SizeLimitError } from '../../project/copy/size-limit.ts';
+import { NodeError } from '../node/shell-session.ts';
 import type { Changes } from './changes.ts';
 import type { Comparison } from '../compare/comparison.ts';
-import { installResults } from './install.ts';
+import { type Destination, installResults } from './install.ts';
 import { applyUpdates, saveRecord } from '../state/record.ts';
+import { listUnapplied, predictProblems, type Problems } from './problems.ts';
 import { recordSkips, setAsideConflict, setAsideRefused } from './set-aside.ts';
 import { createSource } from './source.ts';
 import { trackBuild } from './uncopied.ts';
 
-/**
- * The outcome of a fetch. `conflict` means that the project is unchanged, and that the results are
- * in another directory.
- */
-export type FetchOutcome = 'unchanged' | 'changed' | 'conflict';
+/** What a fetch has done. */
+export interface FetchResult {
+  /** `conflict` means that the project is unchanged, and that the results are in another directory. */
+  readonly outcome: 'unchanged' | 'changed' | 'conflict';
+  readonly problems: Problems;
+}
+
+/** What precedes a fetch: the preparation of a command, or its end. */
+export type FetchPhase = 'before' | 'after-success' | 'after-failure';
 
 /** The changes that one fetch is to apply. `removals` are those of a command. */
-interface Fetch extends RemoteChanges {
-  /** The directories that get a new time. */
-  readonly retimed: readonly DirectoryEntry[];
-  /** The files that have disappeared from the node while no command ran. */
-  readonly lostNames: readonly string[];
+interface Fetch extends RemoteChanges, Pick<Destination, 'retimed' | 'lostNames' | 'keeps'> {
   /**
    * Whether this fetch may report a conflict. If not, a conflict is an error, and is left for a
    * running command to report.
@@ -39,41 +42,46 @@ interface Fetch extends RemoteChanges {
   readonly mayReportConflict: boolean;
 }
 
+/** The error for a conflict that a running command has yet to report. */
+class RunningConflictError extends Error {}
+
 /**
  * Fetches the changes, and updates the record, which the caller must save.
  *
- * @param phase Whether this precedes or follows the caller's command.
- * @throws If some changes have not arrived. The next call completes the work.
+ * @throws If the fetch was interrupted. The next call completes the work.
  */
 export async function fetchChanges(
   comparison: Comparison,
   { changes, removals, ignoredRemovals, uncopied, retimed }: Changes,
-  phase: 'before' | 'after',
-): Promise<FetchOutcome> {
+  phase: FetchPhase,
+): Promise<FetchResult> {
   const { record, isShared } = comparison;
   const hasCommandRun =
-    phase === 'after' || isShared || record.pendingCommandCount > 0 || record.hasDeferredChanges;
+    phase !== 'before' || isShared || record.pendingCommandCount > 0 || record.hasDeferredChanges;
   if (hasCommandRun) await trackBuild(comparison, uncopied);
   applyUpdates(record, forgetNames(ignoredRemovals));
 
   const lostNames = hasCommandRun
     ? []
     : removals.filter((name) => getKind(record.base.common.get(name)!) === 'file');
-  const steps = await receiveWithinLimit(comparison, {
+  // Any other writer may have died in the middle of a save, or be invisible in the node's /proc.
+  const isOnlyWriter = !isShared && record.pendingCommandCount <= 1 && !record.hasDeferredChanges;
+  const { steps, problems } = await receiveWhatFits(comparison, {
     changes,
     removals: hasCommandRun ? removals : [],
     retimed: hasCommandRun ? retimed : [],
     lostNames,
-    mayReportConflict: phase === 'after' || !isShared,
+    keeps: phase === 'after-success' && isOnlyWriter ? 'none' : 'larger',
+    mayReportConflict: phase !== 'before' || !isShared,
   });
-  const deferredNames = selectNames(steps, 'defer');
-  record.isRestored = false;
-  record.hasDeferredChanges = deferredNames.length > 0;
-  if (!hasCommandRun) undoRemovals(comparison, removals, deferredNames);
-  forgetDirectoryTimes(comparison, retimed, steps);
+  const waitingNames = [...selectNames(steps ?? [], 'defer'), ...problems.keys()];
+  record.isRestored &&= problems.size > 0;
+  record.hasDeferredChanges = waitingNames.length > 0;
+  if (!hasCommandRun) undoRemovals(comparison, removals, waitingNames);
+  forgetDirectoryTimes(comparison, retimed, steps ?? []);
 
-  if (steps.some(({ action }) => action === 'conflict')) return 'conflict';
-  return steps.length > 0 ? 'changed' : 'unchanged';
+  if (steps?.some(({ action }) => action === 'conflict')) return { outcome: 'conflict', problems };
+  return { outcome: steps?.length === 0 ? 'unchanged' : 'changed', problems };
 }
 
 /** Lets the next upload restore the times that the project has not taken, as after a conflict. */
@@ -93,27 +101,25 @@ function forgetDirectoryTimes(
   );
 }
 
-/**
- * Receives the results, subject to the size limit. If they exceed it, it still receives the
- * included ones, and then throws.
- */
-async function receiveWithinLimit(
+/** Receives the results that can be copied. After a failure, it is unknown which steps were performed. */
+async function receiveWhatFits(
   comparison: Comparison,
-  fetch: Fetch,
-): Promise<readonly InstallStep[]> {
-  const { root, filter } = comparison.local;
-  const isExempt = (name: string): boolean => filter.isIncluded(name);
+  all: Fetch,
+): Promise<{ readonly steps?: readonly InstallStep[]; readonly problems: Problems }> {
+  const problems = predictProblems(comparison, all);
+  const fetch = {
+    ...all,
+    changes: all.changes.filter(({ name }) => !problems.has(name)),
+    removals: all.removals.filter((name) => !problems.has(name)),
+  };
   try {
-    const entries = fetch.changes.filter(({ name }) => !isExempt(name));
-    checkSizeLimit('the output', { root, entries });
-    return await receive(comparison, fetch);
+    return { steps: await receive(comparison, fetch), problems };
   } catch (error) {
-    if (!(error instanceof SizeLimitError)) throw error;
-    const changes = fetch.changes.filter(({ name }) => isExempt(name));
-    const removals = fetch.removals.filter(isExempt);
-    await receive(comparison, { ...fetch, changes, removals, retimed: [] });
-    saveRecord(comparison.record);
-    throw error;
+    const classes = [InterruptedError, NodeError, RunningConflictError];
+    if (classes.some((each) => error instanceof each) || findBug(error)) throw error;
+    const unapplied = listUnapplied(comparison.record.base, fetch, error as Error);
+    if (unapplied.size === 0) throw error;
+    return { problems: new Map([...problems, ...unapplied]) };
   }
 }
 
@@ -126,7 +132,7 @@ async function receive(comparison: Comparison, fetch: Fetch): Promise<readonly I
   const conflictNames = selectNames(steps, 'conflict');
   const conflicts = formatNames(conflictNames);
   if (conflicts && !mayReportConflict) {
-    throw new Error(
+    throw new RunningConflictError(
       `you and a running command have both changed ${conflicts}; try again when that command has finished`,
     );
   }
@@ -146,12 +152,10 @@ async function receive(comparison: Comparison, fetch: Fetch): Promise<readonly I
 
 function install(
   comparison: Comparison,
-  { changes, removals, retimed, lostNames }: Fetch,
+  { changes, removals, retimed, lostNames, keeps }: Fetch,
 ): Promise<readonly InstallStep[]> {
-  const { workspace, record, local, projectId, isShared, policy, outputFiles, report } = comparison;
+  const { workspace, record, local, projectId, policy, outputFiles, report } = comparison;
   const { root, repositories } = local;
-  // A running command may be saving a file through a writer that the node's /proc does not show.
-  const keeps = isShared ? 'larger' : 'none';
   const remoteNowMs = workspace.openedSeconds * 1000;
   const project = {
     id: projectId,

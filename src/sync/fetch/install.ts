@@ -5,7 +5,6 @@ import { formatSize } from '../../core/text/quantity.ts';
 import type { AccessCheck } from '../../export-policy/path-access.ts';
 import { sumSizes } from '../../project/files/entry.ts';
 import { selectNeighbors } from '../../project/files/names.ts';
-import { InstallError } from '../../project/receive/install.ts';
 import {
   groupByReason,
   type InstallStep,
@@ -66,11 +65,6 @@ export async function installResults(
   const { steps, error } = await receiveResults(source, target, receiver);
 
   reportTrash(project, steps, trash);
-  if (error instanceof InstallError) {
-    throw new Error(`${error.message}; fix that, or leave it out with dshctl uninclude PATH`, {
-      cause: error,
-    });
-  }
   if (error) throw error;
   for (const [reason, names] of groupByReason(steps, 'keep')) {
     project.report(
@@ -125,6 +119,6 @@ function reportTrash(
       keeps === 'all' ? `your version of ${names}` : `${names}, which a command removed,`;
     report('notice', `moved ${what} to the trash at ${trash} (${size} in total)`);
   }
-  const shrunk = keeps === 'larger' && describeShrunk(steps, 'a command', trash);
+  const shrunk = keeps === 'larger' && describeShrunk(steps, 'a command');
   if (shrunk) report('notice', shrunk);
 }

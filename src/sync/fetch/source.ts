@@ -24,14 +24,16 @@ export function createSource(
   return {
     ...results,
     root,
-    async download(names, to) {
+    lister: 'find',
+    async download(names, to, bases) {
       const isExempt = (name: string): boolean => local.filter.isIncluded(name);
       await downloadWithinLimit(
         workspace,
         names.filter((name) => !isExempt(name)),
         to,
+        bases,
       );
-      await receiveFiles(peer, { names: names.filter(isExempt), from: root, to });
+      await receiveFiles(peer, { names: names.filter(isExempt), from: root, to }, { bases });
     },
     async readDigests(names) {
       const files = names.map((name) => remote.entries.get(name)!);
@@ -51,6 +53,7 @@ async function downloadWithinLimit(
   { peer, root }: Workspace,
   names: readonly string[],
   to: string,
+  bases: readonly string[],
 ): Promise<void> {
   if (names.length === 0) return;
   const limitBytes = readSizeLimitBytes();
@@ -64,16 +67,18 @@ async function downloadWithinLimit(
     timer = setTimeout(measure, Math.max(intervalMs, MEASURING_INTERVAL_MS_MIN));
   }
 
-  const error = await receiveFiles(peer, { names, from: root, to }, controller.signal).then(
+  const error = await receiveFiles(
+    peer,
+    { names, from: root, to },
+    { bases, signal: controller.signal },
+  ).then(
     () => undefined,
     (cause: Error) => cause,
   );
   clearTimeout(timer);
   if (controller.signal.aborted || sumSizes(listTree(to, '.')) > limitBytes) {
     removeTree(to, { maxRetries: 3 });
-    throw new SizeLimitError(
-      `the output has grown beyond the limit of ${formatSize(limitBytes)}; leave some of it out with dshctl uninclude PATH, pass --include for it, or raise DSH_SNAPSHOT_LIMIT`,
-    );
+    throw new SizeLimitError(`the output has grown beyond the limit of ${formatSize(limitBytes)}`);
   }
   if (error) throw error;
 }

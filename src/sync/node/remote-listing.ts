@@ -208,7 +208,7 @@ function mayEnter(name: string): boolean {
 
 /** Returns a script of commands that describe files. The writers come last, so that none that began earlier is missed. */
 function formatDescription(commands: readonly string[]): string {
-  return [...commands, 'print_writers'].join('\n');
+  return [...commands, 'is_idle || print_writers'].join('\n');
 }
 
 function parseDescription(fields: readonly string[]): Description {
@@ -276,7 +276,8 @@ export async function listChangingFiles(
 ): Promise<string[]> {
   const names = files.map(({ name }) => name);
   const commands = formatBatches('describe', names, '-maxdepth 0');
-  const fields = await workspace.shell.run(formatDescription(commands));
+  // A writer need not hold the lock, as when Python's Popen or plain ssh has started it.
+  const fields = await workspace.shell.run([...commands, 'print_writers'].join('\n'));
   const { entries, writers } = parseDescription(fields);
   const openNames = await findOpenNames(workspace, writers, names);
   // The version of a file that was open during the listing has a suffix, and so differs too.

@@ -30,8 +30,14 @@ export class NodeError extends Error {}
 
 /** The error for a node's output that would take too much memory. */
 export class ListingSizeError extends NodeError {
-  override message =
-    'the workspace has too many files to list; leave some out with dshctl uninclude PATH, or raise DSH_SNAPSHOT_LIMIT';
+  /** Creates the error. `field` is the one at which the limit was reached, and so likely one of the many. */
+  constructor(field = '') {
+    const name = /^(?:\t?\.\/|\w+ \?\? )([^\0]{1,200}?)\/(?!\/)/.exec(field)?.[1];
+    const example = name === undefined ? '' : `, such as those in ${name}`;
+    super(
+      `the workspace has too many files to list${example}; leave them out with dshctl uninclude PATH, after which a command can remove them, or raise DSH_SNAPSHOT_LIMIT`,
+    );
+  }
 }
 
 /**
@@ -86,7 +92,7 @@ async function* splitResponses(
     const parts = chunk.split('\0');
     totalBytes += measureFields(parts);
     if (totalBytes > limitBytes || partial.length > FIELD_CHARACTERS_MAX) {
-      throw new ListingSizeError();
+      throw new ListingSizeError(decodeFields(fields.slice(-1))[0]);
     }
     parts[0] = partial + parts[0];
     partial = parts.pop()!;

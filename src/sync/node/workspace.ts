@@ -19,6 +19,10 @@ export interface Workspace {
   readonly cache: ListingCache;
   /** The absolute path of the project's copy. */
   readonly root: string;
+  /** The workspace's own directory, free of symbolic links, which rsync 3.5 refuses. */
+  readonly storage: string;
+  /** Whether its `basis` has the files of an upload that was interrupted. */
+  readonly hasInterruptedUpload: boolean;
   /** The file that commands lock. A workspace that is created again gets another one. */
   readonly lockPath: string;
   /**
@@ -87,13 +91,15 @@ export function listCopyNames(projectId: string): string[] {
 }
 
 function parseWorkspace(node: NodeAccess, fields: readonly string[]): Workspace {
-  const [root = '', lockPath = '', previous, current, marker = '', usage] = fields;
-  if (!root.startsWith('/') || !isWorkspace(dirname(lockPath))) {
+  const [storage = '', basis, root = '', lockPath = '', previous, current, marker = '', usage] =
+    fields;
+  if (!storage.startsWith('/') || !root.startsWith('/') || !isWorkspace(dirname(lockPath))) {
     throw new NodeError('the node reported an invalid workspace path');
   }
   const times = { openedSeconds: Number(current), previouslyOpenedSeconds: Number(previous) };
   if (!Object.values(times).every(Number.isFinite)) {
     throw new NodeError('the node reported an invalid time');
   }
-  return { ...node, root, lockPath, ...times, marker, isInUse: usage !== 'idle' };
+  const flags = { hasInterruptedUpload: basis === 'basis', isInUse: usage !== 'idle' };
+  return { ...node, storage, root, lockPath, ...times, marker, ...flags };
 }

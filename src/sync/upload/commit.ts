@@ -26,8 +26,8 @@ export interface CommitResult {
   readonly installed: ReadonlyMap<string, Entry>;
 }
 
-/** The most files to flush one by one. For more, flushing their whole filesystem is faster. */
-const SYNCED_FILES_MAX = 50;
+/** The most files to flush. For more, `recovery.ts` recognizes what a crash has truncated. */
+const FLUSHED_FILES_MAX = 50;
 const SEPARATOR = String.raw`printf 'separator\0'`;
 
 /**
@@ -66,6 +66,13 @@ function formatScript(
   const touchedNames = plan.touched.map(({ name }) => name);
   const retimedNames = plan.retimed.map(({ name }) => name);
   const directories = [...new Set([...plan.directories, ...retimedNames])];
+  const timed = listTimed(plan);
+  const touch = (names: readonly string[]): string[] =>
+    formatTouches(
+      comparison,
+      plan,
+      names.filter((name) => !timed.has(name)),
+    );
   const changed = [...plan.removals.map(({ name }) => name), ...plan.moves];
   const parents = listParents(changed).filter(
     (name) => name === '.' || remote.entries.get(name)?.kind === 'directory',
@@ -76,9 +83,9 @@ function formatScript(
     'trap remove_uploads EXIT',
     inStaging(formatFlush(plan.files)),
     'read_clock',
-    inStaging([...formatTouches(comparison, plan, sentNames), ...formatDescribe(sentNames)]),
+    inStaging([...touch(sentNames), ...formatDescribe(sentNames)]),
     `if ${formatCheck(comparison, [...changed, ...touchedNames])}; then ${SEPARATOR}`,
-    ...formatTouches(comparison, plan, touchedNames),
+    ...touch(touchedNames),
     ...formatBatches('make_writable', parents),
     ...formatMoves(
       trash,
@@ -87,7 +94,7 @@ function formatScript(
     ),
     ...formatRemovals(plan.removals),
     inStaging(formatMoves(workspace.root, plan.moves, 'ignore_missing mv -f -t')),
-    ...formatTouches(comparison, plan, retimedNames).map((line) => `${line} || :`),
+    ...touch(retimedNames).map((line) => `${line} || :`),
     ...formatDescribe([...sentNames, ...touchedNames, ...directories]),
     'fi; remove_uploads',
   ].join('\n');
@@ -100,9 +107,7 @@ function formatDescribe(names: readonly string[]): string[] {
 /** Returns the lines that flush files. After a crash of the node, they would look like empty results. */
 function formatFlush(entries: readonly Entry[]): string[] {
   const names = entries.filter(({ kind }) => kind === 'file').map(({ name }) => name);
-  return names.length > SYNCED_FILES_MAX
-    ? ['sync -f .']
-    : formatBatches('ignore_missing sync', names);
+  return names.length > FLUSHED_FILES_MAX ? [] : formatBatches('ignore_missing sync -d', names);
 }
 
 /** Returns the lines that give some files their planned times, with one process for each time. */
@@ -111,24 +116,36 @@ function formatTouches(
   { times }: UploadPlan,
   names: readonly string[],
 ): string[] {
-  const namesByOptions = Map.groupBy(
+  const namesByCommand = Map.groupBy(
     names.filter((name) => times.has(name)),
-    (name) => formatTimeOptions(comparison, times.get(name)!),
+    (name) => formatTouch(comparison, times.get(name)!),
   );
-  return [...namesByOptions].flatMap(([options, group]) =>
-    formatBatches(`touch -chm ${options}`, group),
-  );
+  return [...namesByCommand].flatMap(([command, group]) => formatBatches(command, group));
 }
 
-function formatTimeOptions({ workspace, remote }: Comparison, time: NewTime): string {
-  if (time.type === 'absolute') return `-d @${(time.timeUs / 1e6).toFixed(6)}`;
+function formatTouch({ workspace, remote }: Comparison, time: NewTime): string {
+  if (time.type === 'absolute') return `touch -chm -d @${(time.timeUs / 1e6).toFixed(6)}`;
   if (time.type === 'anchor') {
     const { exactMtime } = remote.entries.get(time.name) as FileEntry | DirectoryEntry;
-    return formatCommand('-d', `@${exactMtime}`);
+    return formatCommand('touch', '-chm', '-d', `@${exactMtime}`);
   }
   // With whole seconds, any age would be rounded to a second.
-  const ageUs = Number.isInteger(workspace.openedSeconds) ? 0 : time.ageUs;
-  return `-r "$clock" -d '-${(ageUs / 1e6).toFixed(6)} seconds'`;
+  return `touch_aged ${Number.isInteger(workspace.openedSeconds) ? 0 : time.ageUs}`;
+}
+
+/** Returns the names of the staged entries whose planned time is the one that rsync has given them. */
+function listTimed({ files, retimed, directories, times }: UploadPlan): Set<string> {
+  const created = new Set(directories);
+  const staged = [...files, ...retimed.filter(({ name }) => created.has(name))];
+  const hasOwnTime = (entry: Entry): boolean => {
+    const time = times.get(entry.name);
+    return (
+      time?.type === 'absolute' &&
+      'mtimeMs' in entry &&
+      time.timeUs === Math.round(entry.mtimeMs! * 1000)
+    );
+  };
+  return new Set(staged.filter(hasOwnTime).map(({ name }) => name));
 }
 
 function listParents(names: readonly string[]): string[] {

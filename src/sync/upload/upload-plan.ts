@@ -28,7 +28,9 @@ export interface UploadPlan extends UploadTimes {
 /** Plans an upload that destroys nothing which only the workspace has. */
 export function planUpload(sides: UploadSides, clocks: Clocks): UploadPlan {
   const { base, local, absentNames, remote } = sides;
-  const all = [...local.entries.keys(), ...absentNames];
+  const all = [...local.entries.keys(), ...absentNames].filter(
+    (name) => !sides.unfetchedNames.has(name),
+  );
   const withheld = new Set(all.filter((name) => isWithheld(sides, name)));
   const plan = reconcile({
     names: new Set(all.filter((name) => !withheld.has(name))),

@@ -23,15 +23,14 @@ import {
 import { dependsOnLocation, isForbiddenName } from '../../project/files/fetchable.ts';
 import { readLocalEntry } from '../../project/files/listing.ts';
 import { isAtOrBelow } from '../../project/files/names.ts';
-import { InterruptedError, sendFiles } from '../../project/files/rsync.ts';
 import { selectSendable } from '../../project/copy/tree.ts';
 import { type CommitResult, commitUpload } from './commit.ts';
 import type { Comparison, UploadSides } from '../compare/comparison.ts';
 import { findExcluded, isGone, listDeleted, type LocalFiles } from '../compare/file-set.ts';
 import { acquireLinkLock } from '../state/link-lock.ts';
 import { applyUpdates, saveRecord } from '../state/record.ts';
-import { NodeError } from '../node/shell-session.ts';
 import { describeUnordered } from '../compare/timestamps.ts';
+import { stageFiles } from './stage.ts';
 import { planUpload, type UploadPlan } from './upload-plan.ts';
 
 type Upload = Comparison<LocalFiles>;
@@ -39,10 +38,14 @@ type Upload = Comparison<LocalFiles>;
 /**
  * Updates the workspace and the record, which the caller must save.
  *
+ * @param unfetchedNames As in `UploadSides`.
  * @returns False, having changed nothing, if either side is no longer as listed.
  * @throws If an edit cannot be sent.
  */
-export async function sendChanges(comparison: Upload): Promise<boolean> {
+export async function sendChanges(
+  comparison: Upload,
+  unfetchedNames: ReadonlySet<string>,
+): Promise<boolean> {
   const { workspace, record, remote, isShared } = comparison;
   const { root, directories: selected } = comparison.local;
   using _lock = acquireLinkLock(comparison.projectId, 'shared');
@@ -52,7 +55,8 @@ export async function sendChanges(comparison: Upload): Promise<boolean> {
   const local = listLocal(comparison);
   const absent = listAbsent(comparison);
   const clocks = { localNowMs: Date.now(), remoteNowMs: workspace.openedSeconds * 1000 };
-  const plan = planUpload({ base: record.base, local, ...absent, remote, isShared }, clocks);
+  const sides = { base: record.base, local, ...absent, unfetchedNames, remote, isShared };
+  const plan = planUpload(sides, clocks);
   checkPlan(comparison, plan);
   reportDifferences(comparison, plan);
   applyUpdates(record, plan.updates);
@@ -158,7 +162,7 @@ async function upload(
   const { workspace, record } = comparison;
   const getDigest = (name: string): string =>
     digests.get(name) ?? record.base.common.get(name)!.digest;
-  const staging = `${dirname(workspace.lockPath)}/incoming.${randomName(8)}`;
+  const staging = `${workspace.storage}/incoming.${randomName(8)}`;
   const time = new Date().toISOString().replaceAll(':', '');
   const trash = `${dirname(workspace.lockPath)}/trash/${time}`;
 
@@ -168,7 +172,7 @@ async function upload(
   applyUpdates(record, copies);
   // The record reaches the disk while rsync connects.
   await Promise.all([
-    stageFiles(comparison, plan, staging),
+    stageFiles(comparison, plan, digests, staging),
     setImmediate().then(() => saveRecord(record)),
   ]);
   const result = await commitUpload(comparison, plan, { staging, trash });
@@ -176,30 +180,6 @@ async function upload(
   reportTrash(comparison, plan, trash);
   applyUpdates(record, listUpdates(plan, record.base, result));
   return true;
-}
-
-async function stageFiles(
-  { workspace, local }: Upload,
-  { files, directories }: UploadPlan,
-  staging: string,
-): Promise<void> {
-  const names = [...directories, ...files.map(({ name }) => name)];
-  const list = { names, from: local.root, to: staging };
-  const options = [
-    '--ignore-missing-args',
-    // The workspace is only a basis for rsync's deltas, because its sizes and times prove nothing.
-    `--copy-dest=${workspace.root}`,
-    '--ignore-times',
-    // A new directory would otherwise keep the current time, if its own is within the same second.
-    '--modify-window=-1',
-  ];
-  try {
-    await sendFiles(workspace.peer, list, options);
-  } catch (error) {
-    if (error instanceof InterruptedError) throw error;
-    await workspace.shell.run('remove_uploads');
-    throw new NodeError((error as Error).message, { cause: error });
-  }
 }
 
 function reportTrash({ workspace, report }: Upload, { trashed }: UploadPlan, trash: string): void {

@@ -149,8 +149,10 @@ describe('the limits count what arrives', options, () => {
     onTestFinished(() => void vi.stubEnv('DSH_SNAPSHOT_LIMIT', undefined));
     const sync = createProject();
     sync.replaceProgram('find', 'find "$@" | sed -z "s,//f2097152 ,//f1 ,"');
-    const result = sync.run('head -c 2M /dev/zero | tee big >small', { includedPaths: ['small'] });
-    await expect(result).rejects.toThrow('the output has grown beyond the limit of 1MiB');
+    await sync.run('head -c 2M /dev/zero | tee big >small', { includedPaths: ['small'] });
+    expect(sync.failures).toEqual([
+      expect.stringContaining('the output has grown beyond the limit of 1MiB'),
+    ]);
     expect(sync.shell('ls -A | xargs')).toBe('.env .git .gitignore d small');
   });
 

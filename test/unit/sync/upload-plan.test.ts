@@ -36,6 +36,7 @@ function plan(baseTree: string, localTree: string, remoteTree: string, options: 
     base,
     local,
     absentNames,
+    unfetchedNames: new Set<string>(),
     preciousNames: new Set(absentNames.filter((name) => name === 'out')),
     remote,
     isShared: options.isShared ?? false,
@@ -101,7 +102,15 @@ function planTimes(changes: { local?: Entry; remote?: Entry; remoteSeconds?: num
   const remote = { entries: list('remote'), prunedNames: new Set([]), openNames: new Set([]) };
   const local = { entries: list('local'), digests };
   const { times, touched } = planUpload(
-    { base, local, absentNames: [], preciousNames: new Set(), remote, isShared: false },
+    {
+      base,
+      local,
+      absentNames: [],
+      preciousNames: new Set(),
+      unfetchedNames: new Set(),
+      remote,
+      isShared: false,
+    },
     clocks,
   );
   const touchedNames = touched.map(({ name }) => name).join('');

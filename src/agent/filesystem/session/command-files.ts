@@ -75,5 +75,5 @@ export interface CommandFiles {
    * Releases the files after the command has exited. Resolves once they are closed on the local node
    * and the last event has been delivered. Rejects if file forwarding has failed.
    */
-  close?(): Promise<void>;
+  close?(hasSucceeded: boolean): Promise<void>;
 }

@@ -1,6 +1,6 @@
 /** Tests `dsh --sync` without a network: conflicts, and the changes that an upload must not overwrite. */
 import { describe, expect, test } from 'vitest';
-import type { ShellSession } from '../../../../src/sync/node/shell-session.ts';
+import { NodeError, type ShellSession } from '../../../../src/sync/node/shell-session.ts';
 import { markUnfetched } from '../../../../src/sync/state/unfetched.ts';
 import { type LocalSync, useLocalSync } from '../../../fixtures/local-sync.ts';
 import {
@@ -122,7 +122,7 @@ test(
       ...shell,
       run: (script) =>
         script.startsWith('ignore_missing sha256sum')
-          ? Promise.reject(new Error('lost'))
+          ? Promise.reject(new NodeError('lost'))
           : shell.run(script),
     });
     await expect(sync.request({ wrapShell })).rejects.toThrow('lost');

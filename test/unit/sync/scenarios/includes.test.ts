@@ -141,7 +141,8 @@ describe('an included path', options, () => {
     onTestFinished(() => void vi.stubEnv('DSH_SNAPSHOT_LIMIT', undefined));
     const sync = createProject('mkdir out; head -c 2M /dev/zero >out/a');
     const command = 'cp out/a out/b; cp out/a big';
-    await expect(sync.run(command, INCLUDE)).rejects.toThrow('the output has 2MiB');
+    await sync.run(command, INCLUDE);
+    expect(sync.failures.join()).toContain('did not fetch big from');
     expect(sync.shell('find * -type f | sort | xargs')).toBe('out/a out/b');
 
     const { directory } = await sync.request({ includedPaths: ['big'] });
