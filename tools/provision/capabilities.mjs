@@ -38,6 +38,7 @@ export const capabilityProbes = {
     readOutput(['git', '-C', projectDirectory, 'cat-file', '-t', '0b923713']) !== undefined,
   // The minimal Debian root filesystems for lab hosts (debian-root.mjs).
   'debian-root': () => existsSync(`${projectDirectory}/build/debian`),
+  'uutils-root': () => existsSync(`${projectDirectory}/build/debian-uutils`),
   'other-debian-root': () => existsSync(`${projectDirectory}/build/debian-other`),
   'minbase-root': () => existsSync(`${projectDirectory}/build/debian-minbase`),
   'workload-root': () =>

@@ -3,7 +3,8 @@
  * hosts that must share no files with the underlying system. `build/debian` uses the underlying system's
  * Debian release and has a compiler. `build/debian-other` uses a different release and has no
  * compiler. `build/debian-workloads` has the programs of `tools/lab/workloads.ts`, and
- * `build/debian-applications` has database servers and Jupyter. `build/debian-minbase` has only sshd.
+ * `build/debian-applications` has database servers and Jupyter. `build/debian-minbase` has only sshd,
+ * and `build/debian-uutils` has the coreutils that Ubuntu 26.04 uses.
  * All come from the underlying system's apt repositories. Must run as the root user.
  */
 import { spawn } from 'node:child_process';
@@ -62,6 +63,11 @@ export function ensureOtherRoot() {
 /** Creates `build/debian-minbase` if needed, and resolves to whether it exists. */
 export function ensureMinbaseRoot() {
   return ensureDebianRoot('debian-minbase', ['openssh-server']);
+}
+
+/** Creates `build/debian-uutils` if needed, and resolves to whether it exists. */
+export function ensureUutilsRoot() {
+  return ensureDebianRoot('debian-uutils', ['rust-coreutils'], 'forky');
 }
 
 /** Creates `build/debian-applications` if needed, and resolves to whether it exists. */
@@ -136,8 +142,11 @@ async function createRootFilesystem(name, release, sourceList, packages) {
   const rootfs = `${projectDirectory}/build/${name}`;
   log(`creating a minimal Debian ${release} in ${rootfs}`);
   rmSync(`${rootfs}.new`, { recursive: true, force: true });
+  // A system whose mirror is a snapshot has this setting, which mmdebstrap does not inherit.
+  const validity = readOutput(['apt-config', 'dump', 'Acquire::Check-Valid-Until'])?.trim();
   const args = [
     '--quiet',
+    ...(validity ? [`--aptopt=${validity}`] : []),
     '--variant=minbase',
     '--dpkgopt=force-unsafe-io',
     `--include=${packages.join(',')}`,

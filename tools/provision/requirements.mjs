@@ -6,6 +6,7 @@ import {
   ensureDefaultRoot,
   ensureMinbaseRoot,
   ensureOtherRoot,
+  ensureUutilsRoot,
   ensureWorkloadRoot,
 } from './debian-root.mjs';
 import { sourceNames } from './debian-sources.mjs';
@@ -15,6 +16,7 @@ export const rootFilesystems = {
   'debian-root': ensureDefaultRoot,
   'other-debian-root': ensureOtherRoot,
   'minbase-root': ensureMinbaseRoot,
+  'uutils-root': ensureUutilsRoot,
   'workload-root': ensureWorkloadRoot,
   'application-root': ensureApplicationRoot,
 };

@@ -96,7 +96,7 @@ class World extends LocalSync {
 
   /** Decides about the rules that a message names, and returns the options of the next command. */
   answer(message: string, includes: boolean): string[] {
-    const list = /git ignores: (.*?);/.exec(message)![1]!;
+    const list = /git ignores: (.*?);/.exec(message)?.[1] ?? expect.fail(message);
     const rules = Object.keys(RULES).filter((rule) => list.includes(rule));
     for (const rule of rules) {
       expect(this.answers.has(rule), `${rule} is asked about once`).toBe(false);
@@ -202,15 +202,26 @@ async function runStep(world: World, step: Step): Promise<void> {
   expect(world.failures).toEqual([]);
 }
 
+async function checkHistories(setUp: (world: World) => void): Promise<void> {
+  const histories = fc.array(steps, { minLength: 3, maxLength: 10, size: 'max' });
+  const property = fc.property(histories, async (history) => {
+    const world = new World();
+    setUp(world);
+    for (const step of history) await runStep(world, step);
+  });
+  await fc.assert(property, { numRuns: RUNS, endOnFailure: true });
+}
+
 useLocalSync();
 
 const options = { tags: ['slow', 'rsync'], timeout: 120_000 + RUNS * 20_000 };
 
-test('the project ends up as after local runs, except for what is left out', options, async () => {
-  const histories = fc.array(steps, { minLength: 3, maxLength: 10, size: 'max' });
-  const property = fc.property(histories, async (history) => {
-    const world = new World();
-    for (const step of history) await runStep(world, step);
-  });
-  await fc.assert(property, { numRuns: RUNS, endOnFailure: true });
-});
+test('the project ends up as after local runs, except for what is left out', options, () =>
+  checkHistories(() => {}),
+);
+
+test(
+  'so it does on nodes with uutils',
+  { ...options, tags: [...options.tags, 'uutils-root'] },
+  () => checkHistories((world) => world.installUutils()),
+);
