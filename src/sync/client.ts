@@ -14,6 +14,7 @@ import type {
   PreparedWorkspace,
   Reporter,
   SyncEvent,
+  SyncLine,
   SyncMessage,
   SyncOutcome,
   SyncRequest,
@@ -22,8 +23,9 @@ import type {
 interface RunningProgram {
   /** The program's process ID, which is also the ID of its session and its process group. */
   readonly pid: number;
-  readonly environment: readonly string[];
-  send(message: SyncMessage): void;
+  /** The result of `toLastingKey` for its environment. */
+  readonly lastingKey: string;
+  send(line: SyncLine): void;
   readonly lines: AsyncIterator<string>;
   /** Resolves with the program's last error message, once it has exited. */
   readonly exited: Promise<string>;
@@ -46,6 +48,8 @@ export interface SyncOptions {
 /** The maximum length of a message, which leaves room in a frame for characters of any width. */
 const MESSAGE_LENGTH_MAX = 1300;
 const IDLE_MS = 600_000;
+/** The variables whose effect may outlast a request. The program takes the others from each one. */
+const LASTING_VARIABLE = /^(?:HOME|PATH|TMPDIR|(?:DSH|LD|NODE|XDG)_\w*)=/;
 
 /** The last program to finish a request. Starting Node.js takes longer than sending a small edit. */
 let idle: { readonly program: RunningProgram; readonly timer: NodeJS.Timeout } | undefined;
@@ -72,7 +76,7 @@ async function run<Value>(message: SyncMessage, options: SyncOptions): Promise<S
   const stopCounting = countTraffic?.(program.pid);
   signal?.addEventListener('abort', program.stop);
   if (signal?.aborted) program.stop();
-  else program.send(message);
+  else program.send({ environment, message });
 
   try {
     const outcome = await readOutcome<Value>(program, options);
@@ -86,16 +90,17 @@ async function run<Value>(message: SyncMessage, options: SyncOptions): Promise<S
 }
 
 function takeIdle(environment: readonly string[]): RunningProgram | undefined {
-  if (
-    !idle?.program.isRunning() ||
-    idle.program.environment.join('\0') !== environment.join('\0')
-  ) {
+  if (!idle?.program.isRunning() || idle.program.lastingKey !== toLastingKey(environment)) {
     return undefined;
   }
   const { program, timer } = idle;
   clearTimeout(timer);
   idle = undefined;
   return program;
+}
+
+function toLastingKey(environment: readonly string[]): string {
+  return environment.filter((entry) => LASTING_VARIABLE.test(entry)).join('\0');
 }
 
 function keepIdle(program: RunningProgram): void {
@@ -117,8 +122,8 @@ async function startProgram(environment: readonly string[]): Promise<RunningProg
   const isAlive = (): boolean => child.exitCode === null && child.signalCode === null;
   return {
     pid: child.pid!,
-    environment,
-    send: (message) => child.stdin!.write(`${JSON.stringify(message)}\n`),
+    lastingKey: toLastingKey(environment),
+    send: (line) => child.stdin!.write(`${JSON.stringify(line)}\n`),
     lines: readLines(child.stdout!)[Symbol.asyncIterator](),
     exited: waitForExit(child).then(getLastError),
     isRunning: () => isAlive() && child.stdin!.writable,

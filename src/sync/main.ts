@@ -3,12 +3,13 @@
  * separate from the agent, which must never block on a file.
  */
 import { setFlagsFromString } from 'node:v8';
+import { parseEnvironment } from '../core/wire/command.ts';
 import { readLines } from '../os/streams/line-splitter.ts';
 import { printLine } from '../os/streams/print.ts';
 import { findBug, formatStack } from '../os/system-error.ts';
 import { handleRequest, inspectProject } from './handle-request.ts';
 import { createPeer } from './node/peer.ts';
-import type { Reporter, SyncEvent, SyncMessage } from './protocol.ts';
+import type { Reporter, SyncEvent, SyncLine, SyncMessage } from './protocol.ts';
 import { NodeError, startShellSession } from './node/shell-session.ts';
 
 // By default, the heap grows to four times the live data, which doubles the peak for a large project.
@@ -27,7 +28,9 @@ readLines(process.stdin)
 
 async function respond(line: string): Promise<void> {
   try {
-    const value = await perform(JSON.parse(line), (kind, message) => send({ kind, message }));
+    const request: SyncLine = JSON.parse(line);
+    replaceEnvironment(request.environment);
+    const value = await perform(request.message, (kind, message) => send({ kind, message }));
     send({ kind: 'done', value });
   } catch (error) {
     if (findBug(error)) sendStack(error);
@@ -35,6 +38,11 @@ async function respond(line: string): Promise<void> {
     send({ kind: 'error', message, isNodeSpecific: error instanceof NodeError });
     process.exit(1);
   }
+}
+
+function replaceEnvironment(entries: readonly string[]): void {
+  for (const name of Object.keys(process.env)) Reflect.deleteProperty(process.env, name);
+  Object.assign(process.env, parseEnvironment(entries));
 }
 
 async function perform(message: SyncMessage, report: Reporter): Promise<unknown> {

@@ -6,7 +6,7 @@ import type { Moves } from '../project/copy/relocation.ts';
 /** The variable in which a detached job carries the ID of the project that it was submitted in. */
 export const PROJECT_VARIABLE = 'DSH_JOB_PROJECT';
 
-/** A line on the program's stdin. The program stops if its stdin ends. */
+/** What the program is asked to do. */
 export type SyncMessage = { readonly inspect: InspectionRequest } | { readonly copy: SyncRequest };
 
 /** A request to examine a command's project, before the command has a node. */
@@ -100,3 +100,10 @@ export type Severity = 'notice' | 'warning' | 'failure';
 
 /** A callback that shows a message to the user. */
 export type Reporter = (kind: Severity, message: string) => void;
+
+/** A line on the program's stdin. The program stops if its stdin ends. */
+export interface SyncLine {
+  /** The command's `NAME=value` entries, which replace the program's. */
+  readonly environment: readonly string[];
+  readonly message: SyncMessage;
+}
