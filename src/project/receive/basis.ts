@@ -8,8 +8,15 @@ import { readLocalEntry } from '../files/listing.ts';
 import { listAncestors } from '../files/names.ts';
 import { PARTIAL_DIRECTORY_NAME } from '../files/rsync.ts';
 import type { Listings } from './install-plan.ts';
-import type { Source } from './receive.ts';
 import type { Staging } from './staging.ts';
+
+/** What a source knows about the origin of its results. */
+export interface Origins {
+  /** The program whose format the versions have. */
+  readonly lister: Lister;
+  /** Returns the path of a local file that the node was given under this name, if it is unchanged. */
+  readonly findOriginal?: (name: string) => string | undefined;
+}
 
 /** The size of the smallest file that is worth a local copy, or any search for one. */
 export const BASIS_BYTES_MIN = 256 * 1024;
@@ -17,14 +24,12 @@ export const BASIS_BYTES_MIN = 256 * 1024;
 /**
  * Fills the staging directory's basis, and returns the directories that have one. The node learns
  * checksums of them, so they must lead only to contents that it has had.
- *
- * @param findOriginal Returns the path of a file outside the target that a result may derive from.
  */
 export function prepareBases(
   staging: Staging,
   { base, local }: Listings,
   files: readonly FileEntry[],
-  { lister, findOriginal }: Pick<Source, 'lister' | 'findOriginal'>,
+  { lister, findOriginal }: Origins,
 ): string[] {
   const large = files.filter(({ size }) => size >= BASIS_BYTES_MIN);
   const added = large.filter(({ name }) => !local.entries.has(name));

@@ -8,9 +8,9 @@ import { formatNames } from '../../core/text/name-list.ts';
 import { acquireLock, syncFilesystem } from '../../os/blocking-calls.ts';
 import { type Base, type BaseUpdate, type RemoteChanges, updateBase } from '../files/base.ts';
 import { readDigests } from '../files/digest.ts';
-import type { Entry, Lister } from '../files/entry.ts';
+import type { Entry } from '../files/entry.ts';
 import { isAtOrBelow } from '../files/names.ts';
-import { prepareBases } from './basis.ts';
+import { type Origins, prepareBases } from './basis.ts';
 import { type FileUpdate, selectDeferred } from './deferral.ts';
 import { isPrefix } from '../files/file-prefix.ts';
 import { type Installation, type InstallResult, performSteps } from './install.ts';
@@ -28,19 +28,15 @@ import { locateStaging, openStaging, removeStaging, type Staging } from './stagi
 import { listTarget, type Target } from './target.ts';
 
 /** A project's copy on a node, and how it differs from the base. */
-export interface Source extends RemoteChanges {
+export interface Source extends RemoteChanges, Origins {
   /** The absolute path on the node. */
   readonly root: string;
-  /** The program whose format the versions have. */
-  readonly lister: Lister;
   /**
    * Copies regular files into a new directory. If it rejects, those that have arrived are complete.
    *
    * @param bases Directories with earlier versions of some of the files.
    */
   download(names: readonly string[], directory: string, bases: readonly string[]): Promise<void>;
-  /** Returns the path of a local file that the node was given under this name, if it is unchanged. */
-  findOriginal?(name: string): string | undefined;
   /** Runs `readDigests` on the node. */
   readDigests(names: readonly string[]): Promise<readonly (readonly [string, string])[]>;
   /** Returns the names of those files that have changed since the listing, or are open for writing. */
