@@ -42,7 +42,24 @@ export function resolveAllowedPath(path: string): string {
 /** Returns the check that `loadAccessCheck` would, for rules that are already known. */
 export function createAccessCheck(lines: CommandRules): AccessCheck {
   const rules = lines.map(parseRule);
-  return (path, action) => isPermitted(rules, path, action);
+  const rulesByDirectory = new Map<string, readonly Rule[]>([['', rules]]);
+
+  function findRulesNear(path: string): readonly Rule[] {
+    const directory = path.slice(0, Math.max(path.lastIndexOf('/'), 0));
+    return rulesByDirectory.getOrInsertComputed(directory, () =>
+      selectRulesFor(findRulesNear(directory), directory),
+    );
+  }
+
+  return (path, action) => isPermitted(findRulesNear(path), path, action);
+}
+
+/** Returns the rules that can concern a directory's entries. There are hundreds, but few for most. */
+function selectRulesFor(rules: readonly Rule[], directory: string): Rule[] {
+  const spellings = [directory, normalize(directory)];
+  const concerns = ({ path }: Rule): boolean =>
+    spellings.some((each) => covers(path, each) || liesBelow(path, each));
+  return rules.filter((rule) => getDepth(rule) === Infinity || concerns(rule));
 }
 
 function parseRule(line: string): Rule {

@@ -1,6 +1,6 @@
 /** Describes a directory to copy, and applies the export policy to it. */
 import { realpathSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import type { AccessCheck } from '../../export-policy/path-access.ts';
 import type { Entry } from '../files/entry.ts';
 import { dependsOnLocation } from '../files/fetchable.ts';
@@ -36,8 +36,11 @@ export function selectSendable(
   const linkNames = new Set(links.map(([name]) => name));
   const sendable = directories.flatMap((name) => readDirectory(root, name));
   const notices: string[] = [];
+  const realDirectories = new Map<string, string | undefined>();
   for (const entry of entries) {
-    const notice = explainOmission(root, entry, policy);
+    const parent = dirname(`${root}/${entry.name}`);
+    const directory = realDirectories.getOrInsertComputed(parent, findRealPath) ?? parent;
+    const notice = explainOmission(`${directory}/${basename(entry.name)}`, entry, policy);
     if (notice) notices.push(notice);
     // For `.`, rsync would also send the directory's unselected entries.
     else if (!linkNames.has(entry.name) && entry.name !== '.') sendable.push(entry);
@@ -51,14 +54,9 @@ function readDirectory(root: string, name: string): Entry[] {
   return entry?.kind === 'directory' ? [entry] : [];
 }
 
-function explainOmission(
-  root: string,
-  { name, kind }: Entry,
-  policy: AccessCheck,
-): string | undefined {
-  if (kind === 'other') return `skipped ${root}/${name}, which cannot be copied`;
+function explainOmission(path: string, { kind }: Entry, policy: AccessCheck): string | undefined {
+  if (kind === 'other') return `skipped ${path}, which cannot be copied`;
   if (kind !== 'file') return undefined;
-  const path = findRealPath(`${root}/${name}`) ?? '';
   if (policy(path, 'read')) return undefined;
   return `skipped ${path}, which is protected; to send it, pass --allow ${path}`;
 }
