@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { formatNames } from '../../core/text/name-list.ts';
 import { acquireLock, syncFilesystem } from '../../os/blocking-calls.ts';
+import { SizeLimitError } from '../copy/size-limit.ts';
 import { type Base, type BaseUpdate, type RemoteChanges, updateBase } from '../files/base.ts';
 import { readDigests } from '../files/digest.ts';
 import type { Entry } from '../files/entry.ts';
@@ -84,8 +85,9 @@ export async function receiveResults(
     const staged = await download(source, staging, listings, selectEntries(steps, 'download'));
     using _lock = state.lockPath ? acquireLock(state.lockPath) : undefined;
     const outcome = commit(staging, target, state, staged);
-    const isResumable = staged.error !== undefined && !isOutOfSpace(staged.error);
-    return { steps: outcome.steps, error: staged.error ?? outcome.error, isResumable };
+    const { error } = staged;
+    const isResumable = !!error && !isOutOfSpace(error) && !(error instanceof SizeLimitError);
+    return { steps: outcome.steps, error: error ?? outcome.error, isResumable };
   });
 }
 

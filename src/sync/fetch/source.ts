@@ -27,13 +27,12 @@ export function createSource(
     lister: 'find',
     async download(names, to, bases) {
       const isExempt = (name: string): boolean => local.filter.isIncluded(name);
-      await downloadWithinLimit(
-        workspace,
-        names.filter((name) => !isExempt(name)),
-        to,
-        bases,
-      );
+      const limited = names.filter((name) => !isExempt(name));
+      const isWithinLimit = await downloadWithinLimit(workspace, limited, to, bases);
       await receiveFiles(peer, { names: names.filter(isExempt), from: root, to }, { bases });
+      if (isWithinLimit) return;
+      const limit = formatSize(readSizeLimitBytes());
+      throw new SizeLimitError(`the output has grown beyond the limit of ${limit}`);
     },
     async readDigests(names) {
       const files = names.map((name) => remote.entries.get(name)!);
@@ -47,15 +46,15 @@ export function createSource(
  * Downloads files into a new directory, and measures that meanwhile, because a node can send more than
  * it has listed.
  *
- * @throws A `SizeLimitError`, after deleting the directory.
+ * @returns False, after deleting the directory, if they exceed it.
  */
 async function downloadWithinLimit(
   { peer, root }: Workspace,
   names: readonly string[],
   to: string,
   bases: readonly string[],
-): Promise<void> {
-  if (names.length === 0) return;
+): Promise<boolean> {
+  if (names.length === 0) return true;
   const limitBytes = readSizeLimitBytes();
   const controller = new AbortController();
   let timer = setTimeout(measure, MEASURING_INTERVAL_MS_MIN);
@@ -78,7 +77,8 @@ async function downloadWithinLimit(
   clearTimeout(timer);
   if (controller.signal.aborted || sumSizes(listTree(to, '.')) > limitBytes) {
     removeTree(to, { maxRetries: 3 });
-    throw new SizeLimitError(`the output has grown beyond the limit of ${formatSize(limitBytes)}`);
+    return false;
   }
   if (error) throw error;
+  return true;
 }
