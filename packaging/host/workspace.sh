@@ -25,6 +25,7 @@ fail() {
 
 # Checks for the programs and options of every later step, so that --sync cannot work once and fail after an edit.
 require_programs() {
+  [ -z "${has_programs-}" ] || return 0
   for each in git:git rsync:rsync flock:util-linux find:findutils grep:grep sed:sed; do
     command -v "${each%:*}" >/dev/null || fail_missing "${each%:*}" "${each#*:}"
   done
@@ -39,6 +40,7 @@ require_programs() {
   case $(git --version) in
     'git version 1.'* | 'git version 2.'[0-9].* | 'git version 2.1'[0-5].*) fail_missing 'git 2.16 or later' git ;;
   esac
+  has_programs=yes
 }
 
 has_coreutils_options() {
@@ -67,7 +69,7 @@ create_workspace() {
   esac
   printf '%s\0' "$data_home"
   find_workspace "${data_home:-$HOME/.local/share}/dsh-workspaces" "$@"
-  (umask 077 && mkdir -p "$storage")
+  [ -d "$storage" ] || (umask 077 && mkdir -p "$storage")
   lock_workspace "$storage"
   [ -L "$storage/origin" ] || ln -s "$origin" "$storage/origin"
   [ -e "$lock" ] || lock=$(mktemp "$storage/lock.XXXXXXXXXX")
@@ -97,16 +99,22 @@ lock_workspace() {
   for lock in "$storage"/lock.*; do break; done
 }
 
+# Lets other transfers and dshctl clean have the workspace, while this shell waits for the next request.
+leave_workspace() {
+  exec 8>&-
+  cd /
+}
+
 # Makes git's search for a repository fail at the workspace. Every command checks, because the home directory may become
 # a repository later.
-hide_enclosing_repository() (
+hide_enclosing_repository() {
   cd -P "$storage"
   above=$PWD
   while [ -n "$above" ]; do
     above=${above%/*}
     [ ! -e "$above/.git" ] || echo 'gitdir: /the-workspace-has-no-repository' >.git
   done
-)
+}
 
 # Takes the project's name, and one that it keeps if it already has it. Prints the workspace's real path, whether it has
 # a basis, the project's path, the lock file, that file's time before and after this call, the marker, and whether a
@@ -131,8 +139,11 @@ enter_workspace() {
   if is_idle; then printf 'idle\0'; else printf 'busy\0'; fi
 }
 
-# Makes the files of an interrupted upload the basis of the next one.
+# Makes the files of an interrupted upload the basis of the next one, and removes those of a listing.
 keep_interrupted_upload() {
+  for each in incoming.listing sort??????; do
+    [ ! -e "$each" ] || rm -f "$each"
+  done
   for each in incoming.*/; do
     [ ! -d "$each" ] || { rm -rf basis && mv "$each" basis; } 2>/dev/null || :
   done
@@ -140,6 +151,10 @@ keep_interrupted_upload() {
 
 # Takes a file, a directory of the basis, and the path of a copy there. Without it, the upload only takes longer.
 copy_basis() { { mkdir -p "$2" && cp "$1" "$3"; } 2>/dev/null || :; }
+
+# Takes a path and a format. After a failure, cat names the cause, which the shell's own printf does not.
+# shellcheck disable=SC2059
+write_file() { printf "$2" 2>/dev/null >"$1" || printf "$2" | cat >"$1"; }
 
 is_idle() { flock -n 7 7>>"$lock"; }
 
@@ -189,7 +204,7 @@ print_status() (
 directory_time=%T@
 describe() {
   ignore_missing find "$@" \
-    -type f -readable -printf '%p//f%s %T@ %C@ %m\0' -o \
+    -type f \( -perm -444 -o -readable \) -printf '%p//f%s %T@ %C@ %m\0' -o \
     -type l -printf '%p//l%l\0' -o \
     -type d -readable -executable -printf "%p//d$directory_time\\0" -o \
     -printf '%p//o%y %C@\0' -prune

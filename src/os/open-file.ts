@@ -4,7 +4,7 @@ import { closeSync, openSync } from 'node:fs';
 /** Opens a file for `using`, which closes it. */
 export function openFile(
   path: string,
-  flags = 'r',
+  flags: string | number = 'r',
   mode?: number,
 ): { readonly fd: number } & Disposable {
   const fd = openSync(path, flags, mode);

@@ -10,7 +10,8 @@ import { findBug, formatStack } from '../os/system-error.ts';
 import { handleRequest, inspectProject } from './handle-request.ts';
 import { createPeer } from './node/peer.ts';
 import type { Reporter, SyncEvent, SyncLine, SyncMessage } from './protocol.ts';
-import { NodeError, startShellSession } from './node/shell-session.ts';
+import { withShell } from './node/shell-pool.ts';
+import { NodeError } from './node/shell-session.ts';
 
 // By default, the heap grows to four times the live data, which doubles the peak for a large project.
 setFlagsFromString('--heap-growing-percent=20');
@@ -48,10 +49,12 @@ function replaceEnvironment(entries: readonly string[]): void {
 async function perform(message: SyncMessage, report: Reporter): Promise<unknown> {
   try {
     if ('inspect' in message) return inspectProject(message.inspect);
-    process.umask(message.copy.umask);
-    const peer = createPeer(message.copy, report);
-    using shell = await startShellSession(peer);
-    return await handleRequest(message.copy, { peer, shell }, report);
+    const { copy } = message;
+    process.umask(copy.umask);
+    const peer = createPeer(copy, report);
+    return await withShell(peer, copy.umask, (shell) =>
+      handleRequest(copy, { peer, shell }, report),
+    );
   } finally {
     // An idle process must not keep the project's disk busy.
     process.chdir('/');

@@ -18,7 +18,8 @@ import { migrateTrash } from './compare/migration.ts';
 import { listCopyNames } from './node/workspace.ts';
 import { forgetHost } from './state/build-hosts.ts';
 import { removeRecord, type SyncRecord, withSyncRecord } from './state/record.ts';
-import { parseListing, readRemoteDigests } from './node/remote-listing.ts';
+import { parseDescription } from './node/description.ts';
+import { readRemoteDigests } from './node/remote-listing.ts';
 import { type ShellSession, startShellSession } from './node/shell-session.ts';
 import { locateListingCache, locateTrash } from './state/state-paths.ts';
 
@@ -106,7 +107,7 @@ async function checkSaved(
     );
   }
   const list = 'mkdir -p "$storage/files"; cd "$storage/files"; describe . -mindepth 1';
-  const { entries } = parseListing(await shell.run(list));
+  const { entries } = parseDescription(await shell.run(list));
   const files = [...entries.values()].filter(
     ({ kind, name }) => kind !== 'directory' && !isBytecode(name),
   );

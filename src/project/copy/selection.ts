@@ -46,11 +46,12 @@ const SKIPPED = /(?:^|\/)(?:\.git|\.dsh-fetch-\w+|dsh-snapshots\/\w+\/[\da-f]{12
 export function selectProject(root: string, filter: PathFilter): Selection {
   const scope = { root, filter };
   const selection = isRepository(root, '.') ? selectUnignored(scope, '.') : selectWithoutGit(scope);
-  const byName = new Map<string, Entry>();
-  for (const entry of [...selection.entries, ...listIncluded(scope, selection)]) {
-    if (!SKIPPED.test(entry.name)) byName.set(entry.name, entry);
-  }
-  return { ...selection, entries: [...byName.values()] };
+  const included = listIncluded(scope, selection);
+  const all =
+    included.length === 0
+      ? selection.entries
+      : [...new Map([...selection.entries, ...included].map((each) => [each.name, each])).values()];
+  return { ...selection, entries: all.filter(({ name }) => !SKIPPED.test(name)) };
 }
 
 /** Returns the omitted names that are missing from a copy, or left empty. */
@@ -93,21 +94,34 @@ function listIncluded({ root, filter }: Scope, { omitted }: Selection): Entry[] 
 function selectUnignored(scope: Scope, top: string): Selection {
   const { root, filter } = scope;
   const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
-  const all = listGit(join(root, top), args).map((name) => trimSlash(joinName(top, name)));
-  const names = all.filter((name) => !filter.isLeftOut(name));
-  // A tracked file's directory may have been replaced with a file.
-  const parents = new Set(
-    [...new Set(names.map(dirname))].filter((name) => existsSync(`${root}/${name}/`)),
-  );
-  const listed = names.flatMap(
-    (name) => (parents.has(dirname(name)) ? readEntry(root, name) : undefined) ?? [],
-  );
+  // A file with a merge conflict is listed once for each side.
+  const names = new Set<string>();
+  for (const path of listGit(join(root, top), args)) {
+    const name = trimSlash(joinName(top, path));
+    if (!filter.isLeftOut(name)) names.add(name);
+  }
+  const listed = readEntries(root, names);
   const isNested = ({ name, kind }: Entry): boolean =>
     kind === 'directory' && isRepository(root, name);
   return mergeSelections([
     { entries: listed.filter((entry) => !isNested(entry)), ...walk(scope, top, listed) },
     ...listed.filter(isNested).map(({ name }) => selectUnignored(scope, name)),
   ]);
+}
+
+/** Describes the names that exist. This pass over the file statuses is what finds the user's edits. */
+function readEntries(root: string, names: Iterable<string>): Entry[] {
+  const entries: Entry[] = [];
+  for (const name of names) {
+    try {
+      const entry = readEntry(root, name);
+      if (entry) entries.push(entry);
+    } catch (error) {
+      // A tracked file's directory may have been replaced with a file, or with a link to nowhere.
+      if (existsSync(`${root}/${dirname(name)}/`)) throw error;
+    }
+  }
+  return entries;
 }
 
 /** Selects everything but the results of handed-over jobs, and what the repositories below ignore. */
@@ -140,6 +154,7 @@ function selectWithoutGit(scope: Scope): Selection {
 }
 
 function mergeSelections(parts: readonly Selection[]): Selection {
+  if (parts.length === 1) return parts[0]!;
   return {
     entries: parts.flatMap(({ entries }) => entries),
     directories: parts.flatMap(({ directories }) => directories),
@@ -156,14 +171,15 @@ function walk(
   top: string,
   listed: readonly Entry[],
 ): Omit<Selection, 'entries'> {
-  const names = listed.map(({ name }) => name);
-  const known = new Set([...names, ...listAllAncestors(names)]);
+  const known = new Set<string>();
+  for (const { name } of listed) known.add(name);
+  for (const name of listAllAncestors(known)) known.add(name);
   const directories: string[] = [];
   const omitted: string[] = [];
   let level = [top];
   while (level.length > 0) {
     const children: Child[] = [];
-    for (const child of level.flatMap((name) => listChildren(root, name))) {
+    for (const child of level.flatMap((name) => listChildren(root, name, known))) {
       const { name, isDirectory } = child;
       // Unlike other ignored directories, one with results is not even created empty.
       if (isDirectory && !known.has(name) && isResultsDirectory(root, name)) omitted.push(name);
@@ -179,9 +195,7 @@ function walk(
     ]);
     for (const { name, isDirectory } of children) {
       if (isDirectory) directories.push(name);
-      const isOmitted = isDirectory
-        ? closed.has(name) && !isEmptyDirectory(`${root}/${name}`)
-        : !known.has(name);
+      const isOmitted = !isDirectory || (closed.has(name) && !isEmptyDirectory(`${root}/${name}`));
       if (isOmitted) omitted.push(name);
     }
     level = subdirectories.filter((name) => !closed.has(name) && !isRepository(root, name));
@@ -189,11 +203,17 @@ function walk(
   return { directories, omitted };
 }
 
-function listChildren(root: string, directory: string): Child[] {
-  const children = orUndefined(() => readdirSync(`${root}/${directory}`, { withFileTypes: true }));
-  return (children ?? [])
-    .map((child) => ({ name: joinName(directory, child.name), isDirectory: child.isDirectory() }))
-    .filter(({ name }) => !SKIPPED.test(name));
+/** Returns a directory's subdirectories, and its other entries unless they are known. */
+function listChildren(root: string, directory: string, known: ReadonlySet<string>): Child[] {
+  const all = orUndefined(() => readdirSync(`${root}/${directory}`, { withFileTypes: true }));
+  const children: Child[] = [];
+  for (const child of all ?? []) {
+    const [name, isDirectory] = [joinName(directory, child.name), child.isDirectory()];
+    if ((isDirectory || !known.has(name)) && !SKIPPED.test(name)) {
+      children.push({ name, isDirectory });
+    }
+  }
+  return children;
 }
 
 function isEmptyDirectory(path: string): boolean {

@@ -69,10 +69,14 @@ export interface StoredBase {
   readonly pending: readonly (readonly [string, PendingCopy])[];
 }
 
+/** The changes to a stored base. `common` has only the changed names, and the other lists are complete. */
+export interface BaseDifference extends StoredBase {
+  readonly forgotten: readonly string[];
+}
+
 const optionalText = v.optional(v.string());
 
-/** The schema of `StoredBase`. */
-export const storedBaseSchema: v.GenericSchema<unknown, StoredBase> = v.object({
+const storedLists = {
   common: listByName({
     digest: v.string(),
     localVersion: optionalText,
@@ -89,6 +93,15 @@ export const storedBaseSchema: v.GenericSchema<unknown, StoredBase> = v.object({
     digest: v.string(),
     remoteVersion: optionalText,
   }),
+};
+
+/** The schema of `StoredBase`. */
+export const storedBaseSchema: v.GenericSchema<unknown, StoredBase> = v.object(storedLists);
+
+/** The schema of `BaseDifference`. */
+export const baseDifferenceSchema: v.GenericSchema<unknown, BaseDifference> = v.object({
+  ...storedLists,
+  forgotten: v.array(v.string()),
 });
 
 /** Returns the schema of a map from names to objects, in the form that JSON can hold. */
@@ -107,7 +120,8 @@ export interface RemoteChanges {
 /** Returns the base after some updates, which apply in order. */
 export function updateBase(base: Base, updates: readonly BaseUpdate[]): Base {
   if (updates.length === 0) return base;
-  const common = new Map(base.common);
+  const changesCommon = updates.some(({ type }) => type === 'agree' || type === 'forget');
+  const common = new Map(changesCommon ? base.common : []);
   const rejected = new Map(base.rejected);
   const pending = new Map(base.pending);
   for (const update of updates) {
@@ -135,7 +149,7 @@ export function updateBase(base: Base, updates: readonly BaseUpdate[]): Base {
         break;
     }
   }
-  return { common, rejected, pending };
+  return { common: changesCommon ? common : base.common, rejected, pending };
 }
 
 /** Returns the update that records a directory on both sides. */
@@ -164,17 +178,20 @@ export function findRejection(
   return rejection?.remoteVersion === remote?.version ? rejection : undefined;
 }
 
-/** Compares a remote listing with the base. A rejected change is not returned again. */
+/** Compares a remote listing, in which no name repeats, with the base. A rejected change is not returned again. */
 export function findRemoteChanges(base: Base, entries: Iterable<Entry>): RemoteChanges {
-  const missing = new Set(base.common.keys());
   const changes: Entry[] = [];
+  const knownNames: string[] = [];
   for (const entry of entries) {
     const { name, kind, version } = entry;
-    missing.delete(name);
+    const common = base.common.get(name);
+    if (common) knownNames.push(name);
     // An unreadable directory may have the same version as a readable one.
-    const isChanged = kind === 'other' || base.common.get(name)?.remoteVersion !== version;
+    const isChanged = kind === 'other' || common?.remoteVersion !== version;
     if (isChanged && !findRejection(base, name, entry)) changes.push(entry);
   }
+  if (knownNames.length === base.common.size) return { changes, removals: [] };
+  const missing = new Set(base.common.keys()).difference(new Set(knownNames));
   const removals = [...missing].filter((name) => !findRejection(base, name, undefined));
   return { changes, removals };
 }
@@ -191,4 +208,25 @@ export function parseBase(stored?: StoredBase): Base {
 /** Returns a base in the form in which it is stored. */
 export function serializeBase({ common, rejected, pending }: Base): StoredBase {
   return { common: [...common], rejected: [...rejected], pending: [...pending] };
+}
+
+/** Returns the difference from an earlier base, of which `updateBase` has made this one. */
+export function diffBases(earlier: Base, { common, rejected, pending }: Base): BaseDifference {
+  const changed: [string, CommonState][] = [];
+  let addedCount = 0;
+  for (const [name, state] of common) {
+    const previous = earlier.common.get(name);
+    if (previous !== state) changed.push([name, state]);
+    if (!previous) addedCount += 1;
+  }
+  const hasAll = common.size - addedCount === earlier.common.size;
+  const forgotten = hasAll ? [] : [...earlier.common.keys()].filter((name) => !common.has(name));
+  return { common: changed, rejected: [...rejected], pending: [...pending], forgotten };
+}
+
+/** Returns the base that differs from an earlier one as `diffBases` has said. */
+export function patchBase(earlier: Base, difference: BaseDifference): Base {
+  const common = new Map([...earlier.common, ...difference.common]);
+  for (const name of difference.forgotten) common.delete(name);
+  return { ...parseBase({ ...difference, common: [] }), common };
 }

@@ -40,8 +40,13 @@ export function isAtOrBelow(name: string, tops: ReadonlySet<string>): boolean {
 export function listAllAncestors(names: Iterable<string>): Set<string> {
   const ancestors = new Set<string>();
   let characterCount = 0;
+  let lastParent = '';
   for (const name of names) {
-    for (let end = name.lastIndexOf('/'); end > 0; end = name.lastIndexOf('/', end - 1)) {
+    // Most names follow one from the same directory.
+    const parentLength = name.lastIndexOf('/');
+    if (parentLength === lastParent.length && name.startsWith(lastParent)) continue;
+    lastParent = name.slice(0, Math.max(parentLength, 0));
+    for (let end = parentLength; end > 0; end = name.lastIndexOf('/', end - 1)) {
       if (ancestors.has(name.slice(0, end))) break;
       ancestors.add(name.slice(0, end));
       characterCount += end;

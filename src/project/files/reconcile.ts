@@ -21,7 +21,10 @@ export interface Listing {
 
 /** The input of `reconcile`. */
 export interface Sides {
-  /** The names to decide. Any other file stays as it is, and so do the directories around it. */
+  /**
+   * The names to decide: those that may have changed, and the directories that both sides need. Any
+   * other file stays as it is, and so do the directories around it.
+   */
   readonly names: ReadonlySet<string>;
   readonly base: Base;
   readonly local: Listing;
@@ -81,9 +84,7 @@ export function reconcile(sides: Sides): Reconciliation {
   const pinnedNames = new Set([...sides.remote.pinnedNames, ...skipped]);
   const remote = { ...sides.remote, pinnedNames };
 
-  const comparisons = [...names]
-    .filter((name) => !isSettled(sides, name))
-    .map((name) => compare(sides, name));
+  const comparisons = [...names].map((name) => compare(sides, name));
   const directions = comparisons.map((each) => chooseDirection(base, each));
   const select = (direction: Direction): string[] =>
     comparisons.filter((_, at) => directions[at] === direction).map(({ name }) => name);
@@ -102,20 +103,6 @@ export function reconcile(sides: Sides): Reconciliation {
 
 function isSkipped({ base, remote }: Sides, name: string): boolean {
   return findRejection(base, name, remote.entries.get(name))?.reason === 'skipped';
-}
-
-/** Returns whether a file is exactly as recorded on both sides. Most are, and need no decision. */
-function isSettled({ base, local, remote }: Sides, name: string): boolean {
-  const common = base.common.get(name);
-  const isAsRecorded = ({ entries, digests }: Listing, version: string | undefined): boolean => {
-    const entry = entries.get(name);
-    return entry?.kind === 'file' && entry.version === version && !digests.has(name);
-  };
-  return (
-    isAsRecorded(local, common?.localVersion) &&
-    isAsRecorded(remote, common?.remoteVersion) &&
-    !base.rejected.has(name)
-  );
 }
 
 function compare({ base, local, remote }: Sides, name: string): Comparison {

@@ -6,7 +6,7 @@ import { findIgnoreRules } from '../../project/copy/ignored.ts';
 import { createPathFilter, type PathFilter } from '../../project/copy/path-filter.ts';
 import { isRepository } from '../../project/copy/root.ts';
 import { type Base, getKind } from '../../project/files/base.ts';
-import type { Entry } from '../../project/files/entry.ts';
+import { type Entry, getStableVersion } from '../../project/files/entry.ts';
 import { listGit } from '../../project/files/git.ts';
 import { isForbiddenName } from '../../project/files/fetchable.ts';
 import { readEntry, readLocalEntry } from '../../project/files/listing.ts';
@@ -21,6 +21,7 @@ import {
   listAncestors,
 } from '../../project/files/names.ts';
 import type { ListingScope, RemoteListing } from '../node/remote-listing.ts';
+import { Recent } from '../state/recent.ts';
 
 /** The copied set: the data that decides, along with the ignore rules, whether a name is copied. */
 export interface FileSet extends ListingScope {
@@ -34,6 +35,9 @@ export interface LocalFiles extends FileSet, Selection {
   /** The modification time of each of the `directories`. */
   readonly directoryTimes: ReadonlyMap<string, number>;
 }
+
+/** The last result of `readFileSet` for each root, and a description of all that it depends on. */
+const trackedSets = new Recent<readonly [inputs: string, FileSet]>();
 
 /**
  * Lists the local files of the set.
@@ -49,7 +53,8 @@ export function selectFiles(
   const listed = selection.entries.filter(({ name }) => !isBytecode(name));
   const candidates = [
     ...selection.directories,
-    ...listed.flatMap(({ name, kind }) => (kind === 'directory' ? name : dirname(name))),
+    ...listAllAncestors(listed.map(({ name }) => name)),
+    ...listed.filter(({ kind }) => kind === 'directory').map(({ name }) => name),
     workingDirectory,
   ];
   const directoryTimes = readRealDirectories(root, candidates);
@@ -93,15 +98,26 @@ export function readFileSet(
   repositories: readonly string[],
 ): FileSet {
   const tops = repositories.filter((top) => isRepository(root, top));
+  const indexes = tops.map((top) => readLocalEntry(root, `${top}/.git/index`));
+  const describe = (findVersion: (index: Entry) => string): string =>
+    JSON.stringify([tops, filter.decisions, indexes.map((index) => index && findVersion(index))]);
+  const [inputs, known] = trackedSets.get(root) ?? [];
+  if (!indexes.includes(undefined) && inputs === describe(({ version }) => version)) return known!;
+
+  const stableInputs = describe(getStableVersion);
   const tracked = tops.flatMap((top) =>
     listGit(join(root, top), ['ls-files', '-z']).map((name) => joinName(top, name)),
   );
   const names = new Set(tracked.filter((name) => !filter.isLeftOut(name)));
-  return { root, names, parents: listParents(names, filter), repositories: tops, filter };
+  const set = { root, names, parents: listParents(names, filter), repositories: tops, filter };
+  trackedSets.set(root, [stableInputs, set]);
+  return set;
 }
 
 function listParents(names: Iterable<string>, { decisions }: PathFilter): Set<string> {
-  return listAllAncestors([...names, ...decisions.included.map(({ name }) => name)]);
+  return listAllAncestors(names).union(
+    listAllAncestors(decisions.included.map(({ name }) => name)),
+  );
 }
 
 /** Returns the time of each of the names and their ancestors that is reached without following a link. */
@@ -170,10 +186,9 @@ function isSelected({ names, parents, filter }: FileSet, name: string): boolean 
 
 /** Returns the names of a base that the user has deleted. A file that still exists has only left the set. */
 export function listDeleted(base: Base, { root, names, directoryTimes }: LocalFiles): string[] {
-  return [...base.common]
-    .filter(([name]) => !names.has(name) && !directoryTimes.has(name) && !isForbiddenName(name))
-    .filter(([name, state]) => isGone(root, { name, kind: getKind(state) }))
-    .map(([name]) => name);
+  return [...base.common.keys()]
+    .filter((name) => !names.has(name) && !directoryTimes.has(name) && !isForbiddenName(name))
+    .filter((name) => isGone(root, { name, kind: getKind(base.common.get(name)!) }));
 }
 
 /** Returns whether the project certainly has nothing of this kind under this name, without following a link. */

@@ -2,6 +2,7 @@
 import {
   type BaseUpdate,
   findRejection,
+  findRemoteChanges,
   forgetNames,
   parseBase,
 } from '../../project/files/base.ts';
@@ -75,10 +76,11 @@ function expireRejections({ record, remote }: Comparison): void {
  * being taken for results. No program changes a size without changing the file's ctime.
  */
 function rejectCrashedFiles({ record, remote }: Comparison): void {
-  const updates = [...remote.entries.values()].flatMap((entry): BaseUpdate[] => {
+  const { changes } = findRemoteChanges(record.base, remote.entries.values());
+  const updates = changes.flatMap((entry): BaseUpdate[] => {
     const { name, size, version } = entry;
     const recorded = record.base.common.get(name)?.remoteVersion;
-    if (entry.kind !== 'file' || recorded === undefined || recorded === version) return [];
+    if (entry.kind !== 'file' || recorded === undefined) return [];
     const { mtimeMs, ctimeMs } = parseFileVersion('find', recorded);
     const isUntouched = entry.mtimeMs === mtimeMs && entry.ctimeMs <= ctimeMs;
     // A writer may truncate a file within the same tick, but then its two times are equal.
@@ -107,6 +109,7 @@ function forgetDeletedOpenFiles({ record, local, remote }: Comparison): void {
 
 /** Forgets what the user has deleted while it was left out, so that including it fetches those files. */
 function forgetDeletedLeftOutFiles({ record, local: { root, filter } }: Comparison): void {
+  if (filter.decisions.leftOut.length === 0) return;
   const names = [...record.base.common.keys()].filter(
     (name) => filter.isLeftOut(name) && !readLocalEntry(root, name),
   );

@@ -48,13 +48,16 @@ const CURRENT_WINDOW_US = 2000;
 /** The interval over which the files that are older than all anchors are spread. */
 const OLDEST_WINDOW_US = 1_000_000;
 
+/** Every copy needs the times of the whole base, in which few states are new. */
+const parsedTimes = new WeakMap<CommonState, CommonState['times']>();
+
 /**
  * Returns a time for each copy. A file with new contents, or one that is newer than all anchors, gets
  * the current time, and so is newer than the ignored outputs of a build too.
  */
 export function planTimes(copies: readonly TimedCopy[], anchors: readonly Anchor[]): TimePlan {
   if (copies.length === 0) return { times: new Map(), unorderedNames: [] };
-  const sorted = anchors.toSorted((a, b) => a.senderMs - b.senderMs || a.receiverMs - b.receiverMs);
+  const sorted = selectNear(copies, anchors).sort(compareAnchors);
   const times = matchAnchors(copies, sorted);
   const others = copies.filter(({ name }) => !times.has(name));
   const newestMs = sorted.at(-1)?.senderMs ?? -Infinity;
@@ -80,6 +83,22 @@ export function planTimes(copies: readonly TimedCopy[], anchors: readonly Anchor
     unorderedNames.push(...files.map(({ name }) => name));
   }
   return { times, unorderedNames };
+}
+
+/** Returns the anchors that can affect some copies. Of those that are older than all, only one can. */
+function selectNear(copies: readonly TimedCopy[], anchors: readonly Anchor[]): Anchor[] {
+  const oldestMs = copies.reduce((oldest, { senderMs }) => Math.min(oldest, senderMs), Infinity);
+  const near: Anchor[] = [];
+  let previous: Anchor | undefined;
+  for (const anchor of anchors) {
+    if (anchor.senderMs >= oldestMs) near.push(anchor);
+    else if (!previous || compareAnchors(anchor, previous) >= 0) previous = anchor;
+  }
+  return previous ? [previous, ...near] : near;
+}
+
+function compareAnchors(one: Anchor, other: Anchor): number {
+  return one.senderMs - other.senderMs || one.receiverMs - other.receiverMs;
 }
 
 /** Gives a file that has an anchor's time on the sender, as after a rename, that anchor's time. */
@@ -168,6 +187,10 @@ export function listAnchors(
 
 /** Returns the local and the remote modification time that a base has recorded, if it has both. */
 export function findTimes(state: CommonState): CommonState['times'] {
+  return parsedTimes.getOrInsertComputed(state, parseTimes);
+}
+
+function parseTimes(state: CommonState): CommonState['times'] {
   const { digest, localVersion, remoteVersion } = state;
   if (!isFileDigest(digest)) return state.times;
   if (localVersion === undefined || remoteVersion === undefined) return undefined;

@@ -4,24 +4,41 @@
  * result, so either side's files may be missing, torn or out of date, and need neither locks nor
  * flushes.
  */
-import { createHash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import * as v from 'valibot';
 import { orUndefined } from '../../core/result.ts';
 import type { Infer } from '../../core/schema.ts';
 import { readCache } from '../../os/read-files.ts';
 import { removeKnownEntries } from '../../os/write-files.ts';
-import { joinRecords } from '../../project/files/git.ts';
+import { readLocalEntry } from '../../project/files/listing.ts';
 import { readListingLimitBytes } from '../../project/copy/size-limit.ts';
+import { Recent } from '../state/recent.ts';
+import { type Line, parseLine } from './description.ts';
 import {
-  decodeFields,
   formatCommand,
   ListingSizeError,
   measureFields,
   type ShellSession,
 } from './shell-session.ts';
 
-/** The caller's copies of one workspace's listings, for the time of one shell session. */
+/** The output of a script, both as the node has sorted it and parsed. */
+interface Copy {
+  /** Each character is a byte, as names need not be UTF-8. */
+  readonly fields: readonly string[];
+  /** The result of `parseLine` for each field. */
+  readonly lines: readonly Line[];
+  readonly hash: string;
+  readonly sizeBytes: number;
+}
+
+/** The copies that have been parsed, by directory, each with the version of its file. */
+const parsedCopies = {
+  children: new Recent<readonly [version: string | undefined, Copy]>(),
+  descendants: new Recent<readonly [version: string | undefined, Copy]>(),
+};
+
+/** The caller's copies of one workspace's listings, for the time of one request. */
 export class ListingCache {
   readonly #shell: ShellSession;
   readonly #directory: string;
@@ -33,19 +50,17 @@ export class ListingCache {
   }
 
   /**
-   * Runs a script like `ShellSession.run`, but returns its fields in any order, and perhaps without
-   * duplicates. The script must change nothing. Its fields must start with a digit, a letter or a dot,
-   * so that they differ from added ones, and precede `END`.
+   * Runs a script, and returns its fields in any order, and perhaps without duplicates. The script
+   * must change nothing. Its fields must start with a digit, a letter or a dot, so that they differ
+   * from added ones, and precede `END`.
    */
-  async run(name: ListingName, script: string): Promise<string[]> {
-    const known = this.#read(name);
-    const listing = known === '' ? undefined : await this.#requestChanges(name, script, known);
-    if (listing === undefined) return decodeFields(await this.#requestAll(name, script));
-
-    const fields = splitFields(listing).slice(0, -1);
-    this.#checkSize(name, fields);
-    if (listing !== known) this.#write(name, listing);
-    return decodeFields(fields);
+  async run(name: ListingName, script: string): Promise<readonly Line[]> {
+    const known = this.#readCopy(name);
+    const copy = known && (await this.#requestChanges(name, script, known));
+    if (!copy) return await this.#requestAll(name, script);
+    this.#checkSize(name, copy.sizeBytes);
+    if (copy !== known) this.#writeCopy(name, copy);
+    return copy.lines;
   }
 
   /** Returns what `saveExtent` was last given, or an empty extent. */
@@ -65,36 +80,48 @@ export class ListingCache {
     orUndefined(() => removeListings(this.#directory));
   }
 
-  async #requestChanges(
-    name: ListingName,
-    script: string,
-    known: string,
-  ): Promise<string | undefined> {
-    const scriptHash = hashText(script, 'utf8');
+  async #requestChanges(name: ListingName, script: string, known: Copy): Promise<Copy | undefined> {
+    const scriptHash = hash('sha256', script);
     // A script may name thousands of directories, so the node keeps that too.
     const isSent = this.#read(`${name}.sent`) === scriptHash;
-    const args = [name, hashText(known, 'latin1'), scriptHash, ...(isSent ? [] : [script])];
+    const args = [name, known.hash, scriptHash, ...(isSent ? [] : [script])];
     const response = await this.#shell.runBinary(formatCommand('print_changes', ...args));
-    const listing = reconstruct(known, response);
-    this.#write(`${name}.sent`, listing === undefined ? '' : scriptHash);
-    return listing;
+    const copy = reconstruct(known, response);
+    if (!copy || !isSent) this.#write(`${name}.sent`, copy ? scriptHash : '');
+    return copy;
   }
 
   /** Runs the script itself, which needs no disk on the node, and reports any failure. */
-  async #requestAll(name: ListingName, script: string): Promise<string[]> {
+  async #requestAll(name: ListingName, script: string): Promise<readonly Line[]> {
     const fields = await this.#shell.runBinary(script);
-    this.#checkSize(name, fields);
-    if (measureFields(fields) >= CACHED_BYTES_MIN) {
-      this.#write(name, joinRecords([...new Set(fields), END].sort()));
-    }
-    return fields;
+    const sizeBytes = measureFields(fields);
+    this.#checkSize(name, sizeBytes);
+    if (sizeBytes < CACHED_BYTES_MIN) return fields.map(parseLine);
+    const copy = createCopy([...new Set(fields)].sort());
+    this.#writeCopy(name, copy);
+    return copy.lines;
   }
 
   /** Throws if the listings are too large. Small differences could otherwise add up to any size. */
-  #checkSize(name: ListingName, fields: readonly string[]): void {
-    this.#bytesByName.set(name, measureFields(fields));
+  #checkSize(name: ListingName, sizeBytes: number): void {
+    this.#bytesByName.set(name, sizeBytes);
     const totalBytes = [...this.#bytesByName.values()].reduce((sum, bytes) => sum + bytes);
     if (totalBytes > readListingLimitBytes()) throw new ListingSizeError();
+  }
+
+  #readCopy(name: ListingName): Copy | undefined {
+    const version = readLocalEntry(this.#directory, name)?.version;
+    if (version === undefined) return undefined;
+    const [parsedVersion, parsed] = parsedCopies[name].get(this.#directory) ?? [];
+    if (parsedVersion === version) return parsed;
+    const copy = createCopy(this.#read(name).split('\0').slice(0, -1));
+    parsedCopies[name].set(this.#directory, [version, copy]);
+    return copy;
+  }
+
+  #writeCopy(name: ListingName, copy: Copy): void {
+    this.#write(name, joinFields(copy.fields));
+    parsedCopies[name].set(this.#directory, [readLocalEntry(this.#directory, name)?.version, copy]);
   }
 
   #read(name: string): string {
@@ -118,10 +145,10 @@ export function removeListings(directory: string): void {
 }
 
 /** The parts of a workspace's listing, each of which has a copy of its own. */
-export type ListingName = 'status' | 'children' | 'descendants';
+export type ListingName = 'children' | 'descendants';
 
 /**
- * The repositories whose status a listing has, the directories whose children it has, and those in
+ * The repositories whose status `children` has, the directories whose children it has, and those in
  * which it has looked for a marker.
  */
 export type ListingExtent = Infer<typeof extentSchema>;
@@ -138,31 +165,51 @@ const CACHED_BYTES_MIN = 32_000;
 /** The last field of a listing whose script has succeeded. */
 const END = '~end';
 
-/**
- * Returns the listing that the output of `print_changes` stands for, or undefined if there is any doubt.
- * A listing has sorted fields that end with NUL. Each character is a byte, as names need not be UTF-8.
- */
+/** Returns the listing that the output of `print_changes` stands for, or undefined if there is any doubt. */
 function reconstruct(
-  known: string,
-  [hash, base, ...changes]: readonly string[],
-): string | undefined {
-  const listing = applyChanges(base === 'known' ? known : '', changes);
-  const isComplete = listing === `${END}\0` || listing.endsWith(`\0${END}\0`);
-  return isComplete && hashText(listing, 'latin1') === hash ? listing : undefined;
+  known: Copy,
+  [expectedHash, base, ...changes]: readonly string[],
+): Copy | undefined {
+  // A listing without `END` has another hash than any copy.
+  const copy = applyChanges(base === 'known' ? known : createCopy([]), changes);
+  return copy.hash === expectedHash ? copy : undefined;
 }
 
-function applyChanges(listing: string, changes: readonly string[]): string {
-  if (changes.length === 0) return listing;
+/** Merges a difference into a copy. Only the added fields are parsed. */
+function applyChanges(known: Copy, changes: readonly string[]): Copy {
+  if (changes.length === 0) return known;
   const removed = new Set(changes.filter((change) => !change.startsWith('\t')));
-  const added = changes.filter((change) => change.startsWith('\t')).map((each) => each.slice(1));
-  const kept = splitFields(listing).filter((field) => !removed.has(field));
-  return joinRecords(kept.concat(added).sort());
+  const added = changes
+    .filter((change) => change.startsWith('\t') && change !== `\t${END}`)
+    .map((change) => change.slice(1));
+  const [fields, lines]: [string[], Line[]] = [[], []];
+  let next = 0;
+
+  function addUpTo(limit?: string): void {
+    for (; next < added.length && (limit === undefined || added[next]! < limit); next += 1) {
+      fields.push(added[next]!);
+      lines.push(parseLine(added[next]!));
+    }
+  }
+
+  for (const [index, field] of known.fields.entries()) {
+    if (removed.has(field)) continue;
+    addUpTo(field);
+    fields.push(field);
+    lines.push(known.lines[index]!);
+  }
+  addUpTo();
+  return createCopy(fields, lines);
 }
 
-function splitFields(listing: string): string[] {
-  return listing.split('\0').slice(0, -1);
+function createCopy(
+  fields: readonly string[],
+  lines: readonly Line[] = fields.map(parseLine),
+): Copy {
+  const digest = createHash('sha256').update(joinFields(fields), 'latin1').update(`${END}\0`);
+  return { fields, lines, hash: digest.digest('hex'), sizeBytes: measureFields(fields) };
 }
 
-function hashText(text: string, encoding: BufferEncoding): string {
-  return createHash('sha256').update(text, encoding).digest('hex');
+function joinFields(fields: readonly string[]): string {
+  return fields.length > 0 ? `${fields.join('\0')}\0` : '';
 }

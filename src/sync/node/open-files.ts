@@ -1,5 +1,6 @@
 /** Finds the files in a workspace that a running command has open for writing. */
 import { matchWriters, parseWritableInodes, type Writer } from '../../project/files/writers.ts';
+import { splitAtSpace } from './description.ts';
 import { formatBatches } from './shell-session.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -13,10 +14,10 @@ import type { Workspace } from './workspace.ts';
 export async function findOpenNames(
   { shell, root }: Workspace,
   writers: readonly Writer[],
-  names: readonly string[],
+  names: Iterable<string>,
 ): Promise<Set<string>> {
   if (writers.length === 0) return new Set();
-  const { openNames, candidates, procFiles } = matchWriters(root, writers, names);
+  const { openNames, candidates, procFiles } = matchWriters(root, writers, [...names]);
   if (candidates.length === 0) return new Set(openNames);
 
   const [texts, fields] = await Promise.all([
@@ -26,14 +27,4 @@ export async function findOpenNames(
   const inodes = parseWritableInodes(texts.join(''));
   const aliased = fields.map(splitAtSpace).filter(([inode]) => inodes.has(inode));
   return new Set([...openNames, ...aliased.map(([, path]) => path.slice('./'.length))]);
-}
-
-/** Parses the output of `print_writers`. */
-export function parseWriters(fields: readonly string[]): Writer[] {
-  return fields.map(splitAtSpace).map(([link, path]) => ({ link, path }));
-}
-
-function splitAtSpace(field: string): [before: string, after: string] {
-  const at = field.indexOf(' ');
-  return [field.slice(0, at), field.slice(at + 1)];
 }

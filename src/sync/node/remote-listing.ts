@@ -3,18 +3,13 @@ import { dirname } from 'node:path';
 import { hasDisposableName, isDisposable, MARKER_NAMES } from '../../project/copy/disposable.ts';
 import type { PathFilter } from '../../project/copy/path-filter.ts';
 import { formatFileDigest } from '../../project/files/digest.ts';
-import {
-  createDirectoryEntry,
-  type Entry,
-  parseEntry,
-  parseTimeMs,
-} from '../../project/files/entry.ts';
+import type { Entry } from '../../project/files/entry.ts';
 import { isForbiddenName, isTooLong } from '../../project/files/fetchable.ts';
 import { isAtOrBelow, isBytecode, listAncestors } from '../../project/files/names.ts';
-import type { Writer } from '../../project/files/writers.ts';
+import { type Description, parseDescription } from './description.ts';
 import type { ListingCache, ListingExtent } from './listing-cache.ts';
-import { findOpenNames, parseWriters } from './open-files.ts';
-import { readStatus, requestStatus, type StatusOutput } from './remote-status.ts';
+import { findOpenNames } from './open-files.ts';
+import { formatStatus, parseStatus } from './remote-status.ts';
 import { formatBatches, type ShellSession } from './shell-session.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -43,29 +38,13 @@ export interface ListingScope {
   readonly filter: PathFilter;
 }
 
-const kindsByType = new Map<string, Entry['kind']>([
-  ['f', 'file'],
-  ['l', 'link'],
-  ['d', 'directory'],
-  ['i', 'directory'],
-]);
-
 /** The first part of a listing, which is requested before the scope is known. */
 export interface ListingStart {
   readonly guess: ListingExtent;
-  readonly responses: Promise<readonly [status: StatusOutput, children: string[]]>;
+  readonly response: Promise<Description>;
 }
 
-interface Description {
-  readonly entries: Map<string, Entry>;
-  readonly prunedNames: ReadonlySet<string>;
-  readonly writers: readonly Writer[];
-  /** The probed directories that have a marker. */
-  readonly markedNames: readonly string[];
-}
-
-/** The start of a field of `print_marked`. */
-const MARKED_PREFIX = 'marked ./';
+const MARKER_SUFFIXES = MARKER_NAMES.map((name) => `/${name}`);
 
 /**
  * Starts a listing on the node, which runs while the caller lists its own files.
@@ -73,10 +52,10 @@ const MARKED_PREFIX = 'marked ./';
  * @param guess What it lacks takes further round trips, and what it has in excess is dropped.
  */
 export function startListing(cache: ListingCache, guess = cache.readExtent()): ListingStart {
-  const responses = Promise.all([requestStatus(cache, guess.tops), requestChildren(cache, guess)]);
+  const response = requestChildren(cache, guess);
   // The caller may fail first.
-  responses.catch(() => {});
-  return { guess, responses };
+  response.catch(() => {});
+  return { guess, response };
 }
 
 /** Lists a workspace, without entering ignored directories. */
@@ -104,13 +83,19 @@ async function completeListing(
   start: ListingStart,
 ): Promise<RemoteListing> {
   const { cache } = workspace;
-  const [output, guessedFields] = await start.responses;
-  const status = await readStatus(cache, scope.repositories, output);
+  let { guess } = start;
+  let guessed = await start.response;
+  let status = parseStatus(guessed, scope.repositories);
+  while (!new Set(status.tops).isSubsetOf(new Set(guess.tops))) {
+    guess = { tops: status.tops, parents: selectParents(scope, status.parents), probed: [] };
+    guessed = await requestChildren(cache, guess);
+    status = parseStatus(guessed, scope.repositories);
+  }
   const { ignoredNames } = status;
   const parents = selectParents(scope, status.parents);
   const probed = status.ignoredDirectories.filter((name) => !hasDisposableName(name)).sort();
   const extent = { tops: status.tops, parents, probed };
-  const children = await correctChildren(cache, guessedFields, start.guess, extent);
+  const children = await correctChildren(cache, guessed, guess, extent);
   const entered = new Set(parents);
 
   // git does not list a tree without files, nor the contents of an ignored one that is included.
@@ -125,13 +110,13 @@ async function completeListing(
     (name) => !entered.has(name) && mayEnter(name) && isNeeded(name),
   );
   for (const name of trees) entered.add(name);
-  const descendants = parseDescription(await requestDescendants(cache, trees));
+  const descendants = await requestDescendants(cache, trees);
   cache.saveExtent(extent);
 
   const { entries } = children;
   for (const [name, entry] of descendants.entries) entries.set(name, entry);
   const writers = children.writers.concat(descendants.writers);
-  const openNames = await findOpenNames(workspace, writers, [...entries.keys()]);
+  const openNames = await findOpenNames(workspace, writers, entries.keys());
   removeUnreachable(entries);
   markOpen(entries, openNames);
   const pruned = [...children.prunedNames, ...descendants.prunedNames].filter(
@@ -143,8 +128,8 @@ async function completeListing(
 
 function listMarked({ entries, markedNames }: Description): string[] {
   const isMarker = (name: string): boolean =>
-    MARKER_NAMES.includes(name.slice(name.lastIndexOf('/') + 1));
-  const parents = [...entries.keys()].filter(isMarker).map(dirname);
+    MARKER_SUFFIXES.some((suffix) => name.endsWith(suffix));
+  const parents = entries.keys().filter(isMarker).map(dirname);
   return [...markedNames, ...parents].filter((name) => name !== '.');
 }
 
@@ -161,44 +146,48 @@ function selectParents(scope: ListingScope, remoteParents: Iterable<string>): st
   return [...new Set([...mixed, ...filter.parents])].filter(mayEnter).sort();
 }
 
-/** Returns the children of an extent, and asks again only if the fields of the guess lack some. */
+/** Returns the children of an extent, and asks again only if those of the guess lack some. */
 async function correctChildren(
   cache: ListingCache,
-  guessedFields: readonly string[],
-  { parents: guessedParents, probed: guessedProbes }: ListingExtent,
+  children: Description,
+  guess: ListingExtent,
   extent: ListingExtent,
 ): Promise<Description> {
-  const { parents, probed } = extent;
-  const [guessed, needed] = [new Set(guessedParents), new Set(parents)];
-  const excess = new Set(guessedParents.filter((name) => !needed.has(name)));
-  const isInExcess = (field: string): boolean =>
-    excess.size > 0 && excess.has(dirname(parseField(field).name));
-  const children = parseDescription(guessedFields.filter((field) => !isInExcess(field)));
-  const isMissed = (name: string): boolean => !guessed.has(name) && children.prunedNames.has(name);
-  const isProbed = new Set(probed).isSubsetOf(new Set(guessedProbes));
-  if (isProbed && !parents.some(isMissed)) return children;
-  return parseDescription(await requestChildren(cache, extent));
+  const [guessed, needed] = [new Set(guess.parents), new Set(extent.parents)];
+  const excess = guessed.difference(needed);
+  const isMissed = (name: string): boolean => children.prunedNames.has(name);
+  const isProbed = new Set(extent.probed).isSubsetOf(new Set(guess.probed));
+  if (!isProbed || needed.difference(guessed).values().some(isMissed)) {
+    return await requestChildren(cache, extent);
+  }
+  if (excess.size === 0) return children;
+  const isNeeded = (name: string): boolean => !excess.has(dirname(name));
+  return {
+    ...children,
+    entries: new Map(children.entries.entries().filter(([name]) => isNeeded(name))),
+    prunedNames: new Set(children.prunedNames.values().filter(isNeeded)),
+  };
 }
 
-function requestChildren(
+async function requestChildren(
   cache: ListingCache,
-  { parents, probed }: ListingExtent,
-): Promise<string[]> {
+  { tops, parents, probed }: ListingExtent,
+): Promise<Description> {
   const commands = [
-    'describe_children .',
-    ...formatBatches('describe_children', parents),
+    ...formatStatus(tops),
+    ...formatBatches('describe_children', ['', ...parents]),
     ...formatBatches(`print_marked '${MARKER_NAMES.join(' ')}'`, probed),
   ];
-  return cache.run('children', formatDescription(commands));
+  return parseDescription(await cache.run('children', formatDescription(commands)));
 }
 
 async function requestDescendants(
   cache: ListingCache,
   trees: readonly string[],
-): Promise<string[]> {
-  if (trees.length === 0) return [];
+): Promise<Description> {
+  if (trees.length === 0) return parseDescription([]);
   const commands = formatBatches('describe_descendants', trees.toSorted());
-  return await cache.run('descendants', formatDescription(commands));
+  return parseDescription(await cache.run('descendants', formatDescription(commands)));
 }
 
 /** Returns whether a directory can have files that are copied. */
@@ -211,19 +200,16 @@ function formatDescription(commands: readonly string[]): string {
   return [...commands, 'is_idle || print_writers'].join('\n');
 }
 
-function parseDescription(fields: readonly string[]): Description {
-  const isEntry = (field: string): boolean => field.startsWith('./');
-  const isMarked = (field: string): boolean => field.startsWith(MARKED_PREFIX);
-  const writers = parseWriters(fields.filter((field) => !isEntry(field) && !isMarked(field)));
-  const markedNames = fields.filter(isMarked).map((field) => field.slice(MARKED_PREFIX.length));
-  return { ...parseListing(fields.filter(isEntry)), writers, markedNames };
-}
-
 /** Removes the entries that find has reached through a link. */
 function removeUnreachable(entries: Map<string, Entry>): void {
   const isDirectory = (name: string): boolean => entries.get(name)?.kind === 'directory';
+  // Most names follow one from the same directory.
+  let reachable = '';
   for (const name of entries.keys()) {
-    if (!listAncestors(name).every(isDirectory)) entries.delete(name);
+    const length = name.lastIndexOf('/') + 1;
+    if (length === reachable.length && name.startsWith(reachable)) continue;
+    if (listAncestors(name).every(isDirectory)) reachable = name.slice(0, length);
+    else entries.delete(name);
   }
 }
 
@@ -236,37 +222,6 @@ function markOpen(entries: Map<string, Entry>, openNames: ReadonlySet<string>): 
     const entry = entries.get(name);
     if (entry) entries.set(name, { ...entry, version: `${entry.version} open` });
   }
-}
-
-/** Parses the output of `describe`. */
-export function parseListing(
-  fields: readonly string[],
-): Pick<Description, 'entries' | 'prunedNames'> {
-  const entries = new Map<string, Entry>();
-  const prunedNames = new Set<string>();
-  for (const field of fields) {
-    const entry = parseField(field);
-    entries.set(entry.name, entry);
-    if (entry.kind === 'directory' && field.includes('//i')) prunedNames.add(entry.name);
-  }
-  return { entries, prunedNames };
-}
-
-function parseField(field: string): Entry {
-  const end = field.indexOf('//');
-  const [name, type, version] = [field.slice(2, end), field.charAt(end + 2), field.slice(end + 3)];
-  // A name that is not UTF-8 has been decoded lossily, so no command could refer to it.
-  const kind = name.includes('\ufffd') ? 'other' : (kindsByType.get(type) ?? 'other');
-  if (kind === 'directory') {
-    return { ...createDirectoryEntry(name, parseTimeMs('find', version)), exactMtime: version };
-  }
-  const size = kind === 'file' ? Number.parseInt(version, 10) || 0 : 0;
-  return parseEntry('find', { name, kind, size, version });
-}
-
-/** Returns what `describe` prints for an entry that is readable, without a directory's time. */
-export function formatEntry({ kind, version, name }: Entry): string {
-  return `./${name}//${kind[0]}${version}\0`;
 }
 
 /** Returns the names of those files that have changed since they were listed, or are open for writing. */

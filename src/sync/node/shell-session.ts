@@ -23,6 +23,10 @@ export interface ShellSession extends Disposable {
    * Runs a script like `run`, but returns one character for each byte, instead of decoding UTF-8.
    */
   runBinary(script: string): Promise<string[]>;
+  /** Returns the number of scripts that have finished. */
+  countResponses(): number;
+  /** Returns whether the shell has used so little of the limit on its output that it is as good as new. */
+  isReusable(): boolean;
 }
 
 /** A failure on the node or on the way to it, which another node may not have. */
@@ -54,6 +58,8 @@ const FIELD_OVERHEAD_BYTES = 96;
  */
 const FIELD_CHARACTERS_MAX = 1 << 20;
 
+const REUSABLE_BYTES_MAX = 1 << 20;
+
 /** Starts the shell, without waiting for the node. */
 export async function startShellSession({ host, env }: FilteredLogin): Promise<ShellSession> {
   const limitBytes = readListingLimitBytes();
@@ -62,19 +68,26 @@ export async function startShellSession({ host, env }: FilteredLogin): Promise<S
   const errors = readTail(child.stderr!);
   const marker = randomName(16);
   const responses = splitResponses(child.stdout!, marker, limitBytes);
+  const received = { count: 0, sizeBytes: 0 };
 
   async function runBinary(script: string): Promise<string[]> {
     // The shell runs nothing before it has read the closing brace, so a truncated script is harmless.
     child.stdin!.write(`{ ${script}\nprintf '${marker}\\0'; } </dev/null\n`);
     const { done, value } = await responses.next();
-    if (!done) return value;
+    if (!done) {
+      received.count += 1;
+      received.sizeBytes += measureFields(value);
+      return value;
+    }
     const reason = (await errors).trim().split('\n').at(-1)!;
     throw new NodeError(reason.replace(/^dsh: /, '') || 'the connection was lost');
   }
 
   return {
-    run: (script) => runBinary(script).then(decodeFields),
+    run: (script) => runBinary(script).then((fields) => fields.map(decodeField)),
     runBinary,
+    countResponses: () => received.count,
+    isReusable: () => received.sizeBytes < REUSABLE_BYTES_MAX,
     [Symbol.dispose]: () => void child.stdin!.end(),
   };
 }
@@ -92,7 +105,7 @@ async function* splitResponses(
     const parts = chunk.split('\0');
     totalBytes += measureFields(parts);
     if (totalBytes > limitBytes || partial.length > FIELD_CHARACTERS_MAX) {
-      throw new ListingSizeError(decodeFields(fields.slice(-1))[0]);
+      throw new ListingSizeError(decodeField(fields.at(-1) ?? ''));
     }
     parts[0] = partial + parts[0];
     partial = parts.pop()!;
@@ -112,11 +125,9 @@ export function measureFields(fields: readonly string[]): number {
   return fields.reduce((sum, { length }) => sum + length + FIELD_OVERHEAD_BYTES, 0);
 }
 
-/** Decodes the result of `runBinary`. */
-export function decodeFields(fields: readonly string[]): string[] {
-  return fields.map((field) =>
-    /[\x80-\xff]/.test(field) ? Buffer.from(field, 'latin1').toString() : field,
-  );
+/** Decodes a field of `runBinary`. */
+export function decodeField(field: string): string {
+  return /[\x80-\xff]/.test(field) ? Buffer.from(field, 'latin1').toString() : field;
 }
 
 /** Returns a line of a script. */

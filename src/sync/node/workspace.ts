@@ -77,7 +77,7 @@ export async function reopenWorkspace(
 
 function enter(node: NodeAccess, project: Project, commands: readonly string[]): Promise<string[]> {
   const script = [
-    buildHostScript(['workspace'], {}),
+    node.shell.countResponses() === 0 ? buildHostScript(['workspace'], {}) : ':',
     ...commands,
     formatCommand('enter_workspace', ...listCopyNames(project.id)),
   ];

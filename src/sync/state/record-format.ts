@@ -5,6 +5,7 @@ import { type Infer, unsigned } from '../../core/schema.ts';
 import { defineRecordFormat } from '../../installation/record-format.ts';
 import {
   type Base,
+  baseDifferenceSchema,
   type BaseUpdate,
   listByName,
   parseBase,
@@ -58,6 +59,8 @@ export const BASE_NAME = /^base\.[0-9a-f]{16}$/;
 const recordSchema = v.object({
   ...stateSchema.entries,
   baseName: v.pipe(v.string(), v.regex(BASE_NAME)),
+  /** What has changed since that file was written. */
+  difference: v.optional(baseDifferenceSchema),
 });
 
 /** Format 1, and format 0 with a base. */

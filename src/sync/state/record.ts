@@ -9,8 +9,11 @@ import { listNames } from '../../os/read-files.ts';
 import { removeKnownEntries } from '../../os/write-files.ts';
 import {
   type Base,
+  type BaseDifference,
   type BaseUpdate,
+  diffBases,
   parseBase,
+  patchBase,
   serializeBase,
   updateBase,
 } from '../../project/files/base.ts';
@@ -21,6 +24,7 @@ import {
   workspaceFormat,
   type WorkspaceState,
 } from './record-format.ts';
+import { Recent } from './recent.ts';
 import { locateWorkspaceRecord } from './state-paths.ts';
 
 /** The record of one workspace. */
@@ -33,12 +37,22 @@ export interface SyncRecord extends WorkspaceState {
 }
 
 /**
- * The base that was last read or written. It is large and often unchanged, so it has a file of its own,
- * which gets a new name with each change.
+ * A base, and its stored form. A base is large and changes little, so it has a file of its own, and
+ * the record has the difference from that. The file gets a new name whenever it is written.
  */
-let lastBase:
-  | { readonly directory: string; readonly name: string; readonly base: Base }
-  | undefined;
+interface SavedBase {
+  readonly base: Base;
+  readonly baseName: string;
+  /** What the file has. */
+  readonly original: Base;
+  readonly difference: BaseDifference | undefined;
+}
+
+/** The most names in a difference. Every command reads and writes it several times. */
+const DIFFERENCE_NAMES_MAX = 200;
+
+/** The base that was last read or written, for each record's directory. */
+const savedBases = new Recent<SavedBase>();
 
 /**
  * Calls `use` with the record of the workspace that has this lock file. The record is locked meanwhile.
@@ -63,8 +77,8 @@ export function applyUpdates(record: SyncRecord, updates: readonly BaseUpdate[])
 
 /** Replaces the stored record durably. */
 export function saveRecord({ directory, base, ...state }: SyncRecord): void {
-  const baseName = saveBase(directory, base);
-  workspaceFormat.write(`${directory}/record`, { ...state, baseName });
+  const { baseName, difference } = saveBase(directory, base);
+  workspaceFormat.write(`${directory}/record`, { ...state, baseName, difference });
   for (const name of listNames(directory)) {
     if (BASE_NAME.test(name) && name !== baseName) rmSync(`${directory}/${name}`);
   }
@@ -79,24 +93,35 @@ export function removeRecord({ directory }: SyncRecord): void {
 
 function loadRecord(directory: string): SyncRecord {
   const stored = workspaceFormat.read(`${directory}/record`);
+  if (!stored || 'base' in stored) savedBases.delete(directory);
   if (!stored) return { ...emptyState, directory, base: parseBase() };
   if ('base' in stored) return { ...stored, directory };
-  const { baseName, ...state } = stored;
-  return { ...state, directory, base: loadBase(directory, baseName) };
+  const { baseName, difference, ...state } = stored;
+  return { ...state, directory, base: loadBase(directory, baseName, difference) };
 }
 
-function loadBase(directory: string, name: string): Base {
-  if (lastBase?.directory === directory && lastBase.name === name) return lastBase.base;
-  const base = parseBase(baseFormat.readRequired(`${directory}/${name}`));
-  lastBase = { directory, name, base };
-  return base;
+function loadBase(directory: string, baseName: string, difference?: BaseDifference): Base {
+  const saved = savedBases.get(directory);
+  const isSameFile = saved?.baseName === baseName;
+  if (isSameFile && JSON.stringify(saved.difference) === JSON.stringify(difference)) {
+    return saved.base;
+  }
+  const original = isSameFile
+    ? saved.original
+    : parseBase(baseFormat.readRequired(`${directory}/${baseName}`));
+  const base = difference ? patchBase(original, difference) : original;
+  return savedBases.set(directory, { base, baseName, original, difference }).base;
 }
 
-/** Returns the name of a file that has a base, and writes one if necessary. */
-function saveBase(directory: string, base: Base): string {
-  if (lastBase?.directory === directory && lastBase.base === base) return lastBase.name;
-  const name = `base.${randomName(8)}`;
-  baseFormat.write(`${directory}/${name}`, serializeBase(base));
-  lastBase = { directory, name, base };
-  return name;
+/** Returns the stored form of a base, and writes a new file if it has changed much. */
+function saveBase(directory: string, base: Base): SavedBase {
+  const saved = savedBases.get(directory);
+  if (saved?.base === base) return saved;
+  const difference = saved && diffBases(saved.original, base);
+  if (difference && Object.values(difference).flat().length <= DIFFERENCE_NAMES_MAX) {
+    return savedBases.set(directory, { ...saved, base, difference });
+  }
+  const baseName = `base.${randomName(8)}`;
+  baseFormat.write(`${directory}/${baseName}`, serializeBase(base));
+  return savedBases.set(directory, { base, baseName, original: base, difference: undefined });
 }

@@ -5,7 +5,7 @@ import { quoteForShell } from '../../core/text/shell-command.ts';
 import type { DirectoryEntry, Entry, FileEntry } from '../../project/files/entry.ts';
 import { groupByParent, isBytecode } from '../../project/files/names.ts';
 import type { Comparison } from '../compare/comparison.ts';
-import { formatEntry, parseListing } from '../node/remote-listing.ts';
+import { formatEntry, parseDescription } from '../node/description.ts';
 import { formatBatches, formatCommand } from '../node/shell-session.ts';
 import type { NewTime } from '../compare/timestamps.ts';
 import type { UploadPlan } from './upload-plan.ts';
@@ -33,18 +33,21 @@ const SEPARATOR = String.raw`printf 'separator\0'`;
 /**
  * Performs a plan, and removes its staging directory.
  *
+ * @param inline The lines that fill that directory, unless rsync has done so.
  * @returns Undefined, having changed nothing, if the listing is out of date.
  */
 export async function commitUpload(
   comparison: Comparison,
   plan: UploadPlan,
   paths: CommitPaths,
+  inline: readonly string[] | undefined,
 ): Promise<CommitResult | undefined> {
-  const fields = await comparison.workspace.shell.run(formatScript(comparison, plan, paths));
+  const script = formatScript(comparison, plan, paths, inline);
+  const fields = await comparison.workspace.shell.run(script);
   const separator = fields.indexOf('separator');
   if (separator < 0) return undefined;
-  const staged = parseListing(fields.slice(0, separator)).entries;
-  const installed = parseListing(fields.slice(separator + 1)).entries;
+  const staged = parseDescription(fields.slice(0, separator)).entries;
+  const installed = parseDescription(fields.slice(separator + 1)).entries;
   const versions = new Map(
     [...staged].map(([name, entry]) => [name, findVersion(entry, installed.get(name))]),
   );
@@ -60,13 +63,14 @@ function formatScript(
   comparison: Comparison,
   plan: UploadPlan,
   { staging, trash }: CommitPaths,
+  inline: readonly string[] | undefined,
 ): string {
   const { workspace, remote } = comparison;
   const sentNames = plan.files.map(({ name }) => name);
   const touchedNames = plan.touched.map(({ name }) => name);
   const retimedNames = plan.retimed.map(({ name }) => name);
   const directories = [...new Set([...plan.directories, ...retimedNames])];
-  const timed = listTimed(plan);
+  const timed = inline ? new Set() : listTimed(plan);
   const touch = (names: readonly string[]): string[] =>
     formatTouches(
       comparison,
@@ -81,6 +85,7 @@ function formatScript(
     lines.length === 0 ? ':' : `(${[formatCommand('cd', staging), ...lines].join('\n')})`;
   return [
     'trap remove_uploads EXIT',
+    ...(inline ?? []),
     inStaging(formatFlush(plan.files)),
     'read_clock',
     inStaging([...touch(sentNames), ...formatDescribe(sentNames)]),
@@ -96,7 +101,7 @@ function formatScript(
     inStaging(formatMoves(workspace.root, plan.moves, 'ignore_missing mv -f -t')),
     ...touch(retimedNames).map((line) => `${line} || :`),
     ...formatDescribe([...sentNames, ...touchedNames, ...directories]),
-    'fi; remove_uploads',
+    'fi; remove_uploads; trap - EXIT',
   ].join('\n');
 }
 

@@ -8,7 +8,7 @@ import { formatCommand, NodeError } from '../node/shell-session.ts';
 import type { UploadPlan } from './upload-plan.ts';
 
 /**
- * Stages the files and directories of a plan.
+ * Stages the files and directories of a plan with rsync.
  *
  * @param digests Those of the files that have changed locally.
  * @throws A `NodeError`, or an `InterruptedError`.

@@ -28,7 +28,7 @@ export interface UploadPlan extends UploadTimes {
 /** Plans an upload that destroys nothing which only the workspace has. */
 export function planUpload(sides: UploadSides, clocks: Clocks): UploadPlan {
   const { base, local, absentNames, remote } = sides;
-  const all = [...local.entries.keys(), ...absentNames].filter(
+  const all = [...listUnsettled(sides), ...absentNames].filter(
     (name) => !sides.unfetchedNames.has(name),
   );
   const withheld = new Set(all.filter((name) => isWithheld(sides, name)));
@@ -65,6 +65,21 @@ export function planUpload(sides: UploadSides, clocks: Clocks): UploadPlan {
     divergedNames: differing.filter(isFile),
     updates: plan.updates,
   };
+}
+
+/** Returns the local names, except for the files that are exactly as recorded on both sides. */
+function listUnsettled({ base, local, remote }: UploadSides): string[] {
+  const names: string[] = [];
+  for (const { name, kind, version } of local.entries.values()) {
+    const [common, other] = [base.common.get(name), remote.entries.get(name)];
+    const isSettled =
+      kind === 'file' &&
+      version === common?.localVersion &&
+      other?.kind === 'file' &&
+      other.version === common.remoteVersion;
+    if (!isSettled || base.rejected.has(name)) names.push(name);
+  }
+  return names;
 }
 
 /** Returns whether a rejected change must stay for now, because a running command may depend on it. */

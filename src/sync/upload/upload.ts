@@ -30,6 +30,7 @@ import { findExcluded, isGone, listDeleted, type LocalFiles } from '../compare/f
 import { acquireLinkLock } from '../state/link-lock.ts';
 import { applyUpdates, saveRecord } from '../state/record.ts';
 import { describeUnordered } from '../compare/timestamps.ts';
+import { formatInline } from './inline.ts';
 import { stageFiles } from './stage.ts';
 import { planUpload, type UploadPlan } from './upload-plan.ts';
 
@@ -72,8 +73,8 @@ function listLocal(comparison: Upload): UploadSides['local'] {
   const { common, rejected } = record.base;
   const isCurrent = ({ name, version }: Entry): boolean =>
     version === common.get(name)?.localVersion && !rejected.has(name);
-  const outdated = new Set(local.entries.filter((entry) => !isCurrent(entry)));
-  const tree = { root: local.root, entries: [...outdated], directories: [], links: [] };
+  const outdated = local.entries.filter((entry) => !isCurrent(entry));
+  const tree = { root: local.root, entries: outdated, directories: [], links: [] };
   const sendable = selectSendable(tree, policy);
   for (const notice of sendable.notices) report('notice', notice);
 
@@ -82,11 +83,11 @@ function listLocal(comparison: Upload): UploadSides['local'] {
     const digest = orUndefined(() => readDigest(local.root, entry), ignoreMissing);
     if (digest !== undefined) digests.set(entry.name, digest);
   }
-  const entries: Entry[] = [
-    ...listDirectories(comparison),
-    ...local.entries.filter((entry) => !outdated.has(entry) || digests.has(entry.name)),
-  ];
-  return { entries: new Map(entries.map((entry) => [entry.name, entry])), digests };
+  const entries = new Map<string, Entry>();
+  for (const entry of listDirectories(comparison)) entries.set(entry.name, entry);
+  for (const entry of local.entries) entries.set(entry.name, entry);
+  for (const { name } of outdated.filter((each) => !digests.has(each.name))) entries.delete(name);
+  return { entries, digests };
 }
 
 /** Returns the local directories. An ignored one has no time, because each side has other files in it. */
@@ -159,7 +160,7 @@ async function upload(
   plan: UploadPlan,
   digests: ReadonlyMap<string, string>,
 ): Promise<boolean> {
-  const { workspace, record } = comparison;
+  const { workspace, record, local } = comparison;
   const getDigest = (name: string): string =>
     digests.get(name) ?? record.base.common.get(name)!.digest;
   const staging = `${workspace.storage}/incoming.${randomName(8)}`;
@@ -170,12 +171,13 @@ async function upload(
     return { type: 'begin', name, copy: { receiver: 'remote', digest: getDigest(name) } };
   });
   applyUpdates(record, copies);
+  const inline = formatInline(local.root, plan, staging);
   // The record reaches the disk while rsync connects.
   await Promise.all([
-    stageFiles(comparison, plan, digests, staging),
+    inline ?? stageFiles(comparison, plan, digests, staging),
     setImmediate().then(() => saveRecord(record)),
   ]);
-  const result = await commitUpload(comparison, plan, { staging, trash });
+  const result = await commitUpload(comparison, plan, { staging, trash }, inline);
   if (!result) return false;
   reportTrash(comparison, plan, trash);
   applyUpdates(record, listUpdates(plan, record.base, result));

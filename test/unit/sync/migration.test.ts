@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { StoredBase } from '../../../src/project/files/base.ts';
+import { withSyncRecord } from '../../../src/sync/state/record.ts';
 import { workspaceFormat } from '../../../src/sync/state/record-format.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { LocalSync, useLocalSync } from '../../fixtures/local-sync.ts';
@@ -63,8 +63,8 @@ describe('the first command with a list of files', { tags: ['rsync'] }, () => {
     const path = `${prepared.recordDirectory}/record`;
     const { baseName, openedSeconds } = JSON.parse(readFileSync(path, 'utf8'));
     const basePath = `${prepared.recordDirectory}/${baseName}`;
-    const { common }: StoredBase = JSON.parse(readFileSync(basePath, 'utf8'));
-    const files = common.map(([name, { remoteVersion: version, ...rest }]) => [
+    const { common } = await withSyncRecord(prepared.lockPath, ({ base }) => Promise.resolve(base));
+    const files = [...common].map(([name, { remoteVersion: version, ...rest }]) => [
       name,
       { ...rest, version, isCreated: name === 'result' },
     ]);

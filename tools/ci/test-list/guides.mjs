@@ -174,6 +174,7 @@ export const guides = {
     'unit/sync/scenarios/problems': ALL,
     'unit/sync/scenarios/projects': ALL,
     'unit/sync/scenarios/removals': ALL,
+    'unit/sync/scenarios/shortcuts': ALL,
     'unit/sync/scenarios/times': ALL,
     'unit/sync/synchronize': ALL,
     'unit/sync/untrusted-node': ALL,
