@@ -3,9 +3,8 @@
  * uncommitted changes. It has HEAD, the index and the commits that `git describe` needs, but no
  * earlier files, hooks or configuration of the user's.
  */
-import { chmodSync, existsSync, mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { openFile } from '../os/open-file.ts';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import type { AccessCheck } from '../export-policy/path-access.ts';
 import { joinRecords, listGit, runGit } from '../project/files/git.ts';
 import { readEntry } from '../project/files/listing.ts';
@@ -13,6 +12,7 @@ import { listMissing } from '../project/copy/selection.ts';
 import type { Tree } from '../project/copy/tree.ts';
 import { listAncestors } from '../project/files/names.ts';
 import { type History, readHistory } from './history.ts';
+import { HISTORY_PACK_NAME, planPacks, writePack } from './packs.ts';
 
 /** An entry of the index, or of HEAD's tree. */
 interface GitEntry {
@@ -37,9 +37,14 @@ interface Repository {
   readonly index: readonly IndexEntry[];
 }
 
-/** The size from which an object gets a pack of its own, and the most such packs. */
-const OWN_PACK_BYTES_MIN = 1 << 20;
-const OWN_PACKS_MAX = 50;
+/** The limit on a repository, and the way to the node. */
+export interface BuildOptions {
+  /** The limit on the uncompressed size of its files. */
+  readonly bytesMax: number;
+  /** Has the node take some packs from an earlier snapshot, and returns the names of those. */
+  readonly sharePacks: (names: readonly string[]) => Promise<readonly string[]>;
+}
+
 const SUBMODULE_MODE = '160000';
 const REGULAR_FILE_MODE = /^100/;
 const SKIP_WORKTREE_TAG = 'S';
@@ -56,30 +61,36 @@ const SHA256_CONFIG = '\trepositoryformatversion = 1\n[extensions]\n\tobjectform
 /**
  * Creates the repository of `project` in the new directory `path`.
  *
- * @param bytesMax The limit on the uncompressed size of its objects.
  * @returns Its commit, which is empty before the project's first one.
  * @throws The reason why the snapshot cannot have one.
  */
-export function buildRepository(
+export async function buildRepository(
   project: Tree,
   policy: AccessCheck,
   path: string,
-  bytesMax: number,
-): string {
+  { bytesMax, sharePacks }: BuildOptions,
+): Promise<string> {
   const { root } = project;
   const repository = readRepository(root);
   checkLayout(project, repository);
   checkFiles(project, repository, policy);
-  const objects = listObjects(root, repository);
-  const sizes = readObjectSizes(root, objects);
-  if (sizes.reduce((sum, size) => sum + size, 0) > bytesMax) {
+  const sizes = readObjectSizes(root, listContents(root, repository));
+  if (sizes.values().reduce((sum, size) => sum + size, 0) > bytesMax) {
     throw new Error('it would exceed DSH_SNAPSHOT_LIMIT');
   }
 
+  const env = isolate(root, path);
   writeFiles(path, project, repository);
-  writePacks(root, path, objects, sizes);
+  writePack(root, env, HISTORY_PACK_NAME, repository.history.objects);
   writeIndex(project, path, repository.index);
   if (repository.commit) checkDescription(root, path);
+
+  // This comes after all checks, because it leaves a part of the repository on the node.
+  const packs = planPacks(sizes);
+  const shared = new Set(await sharePacks([...packs.keys()]));
+  for (const [name, ids] of packs) {
+    if (!shared.has(name)) writePack(root, env, name, ids);
+  }
   return repository.commit;
 }
 
@@ -157,19 +168,18 @@ function checkFilters(root: string, names: readonly string[]): void {
   }
 }
 
-function listObjects(root: string, { commit, history, committed, index }: Repository): string[] {
+/** Returns the IDs of the trees and blobs. */
+function listContents(root: string, { commit, committed, index }: Repository): string[] {
   const ids = new Set([...committed, ...index].map(({ id }) => id));
   if (!commit) return [...ids];
   const tree = runGit(root, ['--no-replace-objects', 'rev-parse', `${commit}^{tree}`]).trim();
-  return [...new Set([...history.objects, tree, ...ids])];
+  return [...new Set([tree, ...ids])];
 }
 
-function readObjectSizes(root: string, ids: readonly string[]): number[] {
+function readObjectSizes(root: string, ids: readonly string[]): Map<string, number> {
   const args = ['cat-file', '--batch-check=%(objectsize)'];
-  return runGit(root, args, { input: joinLines(ids) })
-    .split('\n')
-    .slice(0, -1)
-    .map(Number);
+  const lines = runGit(root, args, { input: joinLines(ids) }).split('\n');
+  return new Map(ids.map((id, at) => [id, Number(lines[at])]));
 }
 
 /**
@@ -209,36 +219,6 @@ function listExcludePatterns(project: Tree): string[] {
 }
 
 /**
- * Writes the objects to packs. Their names and times are fixed, so that a snapshot shares each pack
- * that an earlier one has too. A large object has its own, which outlasts the next commit.
- */
-function writePacks(
-  root: string,
-  path: string,
-  ids: readonly string[],
-  sizes: readonly number[],
-): void {
-  const large = ids.filter((_, at) => sizes[at]! >= OWN_PACK_BYTES_MIN).slice(0, OWN_PACKS_MAX);
-  const others = ids.filter((id) => !large.includes(id));
-  writePack(root, path, 'pack-snapshot', others);
-  for (const id of large) writePack(root, path, `pack-snapshot-${id}`, [id]);
-
-  const directory = `${path}/objects/pack`;
-  for (const name of readdirSync(directory)) {
-    chmodSync(`${directory}/${name}`, 0o444);
-    utimesSync(`${directory}/${name}`, 1, 1);
-  }
-}
-
-function writePack(root: string, path: string, name: string, ids: readonly string[]): void {
-  const pack = `${path}/objects/pack/${name}.pack`;
-  using file = openFile(pack, 'w');
-  const args = ['pack-objects', '--quiet', '--window=0', '--stdout'];
-  runGit(root, args, { input: joinLines(ids), stdio: ['pipe', file.fd, 'pipe'] });
-  runGit(root, ['index-pack', pack], { env: isolate(root, path) });
-}
-
-/**
  * Builds a new index, and throws if it would report other modifications than the user's. The user's
  * own index file cannot be copied, because it may refer to other files, and name untracked ones.
  */
@@ -254,13 +234,17 @@ function writeIndex({ root, links }: Tree, path: string, index: readonly IndexEn
       env,
     });
   }
-  runGit(root, ['update-index', '-q', '--unmerged', '--refresh'], { env });
+
+  // The packs do not exist yet, but git reads a file's blob to decide about its line endings.
+  const objects = resolve(root, runGit(root, ['rev-parse', '--git-path', 'objects']).slice(0, -1));
+  const borrowing = { ...env, GIT_ALTERNATE_OBJECT_DIRECTORIES: JSON.stringify(objects) };
+  runGit(root, ['update-index', '-q', '--unmerged', '--refresh'], { env: borrowing });
 
   // Settings such as core.autocrlf affect what counts as modified.
   const args = ['ls-files', '-z', '--modified'];
   const unchecked = index.filter(({ tag }) => tag !== 'H').map(({ name }) => name);
   const expected = new Set([...listGit(root, args), ...unchecked]);
-  const surprise = listGit(root, args, { env }).find((name) => !expected.has(name));
+  const surprise = listGit(root, args, { env: borrowing }).find((name) => !expected.has(name));
   if (surprise) throw new Error(`${surprise} would look modified without your git configuration`);
 
   // dsh rewrites or skips these links, which is no change of the user's.

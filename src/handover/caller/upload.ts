@@ -7,10 +7,11 @@ import { formatSize } from '../../core/text/quantity.ts';
 import type { AccessCheck } from '../../export-policy/path-access.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import type { Moves } from '../../project/copy/relocation.ts';
-import { hashValue, readDigest } from '../../project/files/digest.ts';
+import { findDigests } from '../../project/files/digest-cache.ts';
+import { hashValue } from '../../project/files/digest.ts';
 import { type Entry, sumSizes, toStoredEntry } from '../../project/files/entry.ts';
 import { listTree } from '../../project/files/listing.ts';
-import { InterruptedError, sendFiles } from '../../project/files/rsync.ts';
+import { InterruptedError, listBasisOptions, sendFiles } from '../../project/files/rsync.ts';
 import {
   readSizeLimitBytes,
   sumTreeSizes,
@@ -40,17 +41,23 @@ export async function uploadProject(
 ): Promise<Pick<SnapshotManifest, 'submitted' | 'commit'>> {
   const { root, path } = project;
   const entries = announceUpload(session, project, snapshot.policy);
-  const digests = new Map(entries.map((entry) => [entry.name, readDigest(root, entry)]));
-  await send(session, project, entries, listCopyOptions(project));
+  const digests = findDigests(root, entries);
+  const reuse = project.basis ? [`--copy-dest=${project.basis}`] : [];
+  await send(session, project, entries, reuse);
   const hasRepository = existsSync(`${root}/.git`);
   const commit = hasRepository ? await uploadRepository(session, project, snapshot) : undefined;
 
-  const received = await session.call('digest', path);
-  const remoteDigests = new Map(received.map(({ name, digest }) => [name, digest]));
-  for (const [name, digest] of digests) {
-    if (remoteDigests.get(name) === digest) continue;
+  let received = await session.call('digest', path);
+  // rsync takes a file from the basis if its size and time agree, which either side may have kept.
+  const suspects = selectDiffering(entries, digests, received);
+  if (suspects.length > 0 && project.basis) {
+    await send(session, project, suspects, ['--ignore-times']);
+    received = await session.call('digest', path);
+  }
+  const [changed] = selectDiffering(suspects, digests, received);
+  if (changed) {
     throw new Error(
-      `${name} has changed during the transfer; submit again, or leave it out with dshctl uninclude PATH`,
+      `${changed.name} has changed during the transfer; submit again, or leave it out with dshctl uninclude PATH`,
     );
   }
   const submitted = received.map(({ name, version }) => ({
@@ -61,8 +68,13 @@ export async function uploadProject(
   return { submitted, commit };
 }
 
-function listCopyOptions({ basis }: Upload): string[] {
-  return basis ? ['--checksum', `--copy-dest=${basis}`] : [];
+function selectDiffering(
+  entries: readonly Entry[],
+  digests: ReadonlyMap<string, string>,
+  received: readonly { readonly name: string; readonly digest: string }[],
+): Entry[] {
+  const remoteDigests = new Map(received.map(({ name, digest }) => [name, digest]));
+  return entries.filter(({ name }) => remoteDigests.get(name) !== (digests.get(name) ?? ''));
 }
 
 /**
@@ -76,11 +88,14 @@ async function uploadRepository(
 ): Promise<string | undefined> {
   const bytesMax =
     readSizeLimitBytes() - sumTreeSizes([withoutIncluded(project, filter), ...environments]);
+  const { path, basis } = upload;
+  const sharePacks = async (names: readonly string[]): Promise<readonly string[]> =>
+    basis ? await session.call('sharePacks', basis, path, names) : [];
   let root: string;
   let commit: string;
   try {
     root = await createTemporaryDirectory();
-    commit = buildRepository(project, policy, `${root}/.git`, bytesMax);
+    commit = await buildRepository(project, policy, `${root}/.git`, { bytesMax, sharePacks });
   } catch (error) {
     logIfHandoverBug(error);
     session.notify?.(`skipped the git repository: ${(error as Error).message}`);
@@ -92,9 +107,9 @@ async function uploadRepository(
     ...entry,
     name: join('.git', entry.name),
   }));
-  // Only a pack has the same time as its earlier copy, and git never changes one.
-  const reuse = upload.basis ? ['--checksum', `--link-dest=${upload.basis}`] : [];
-  await send(session, { ...upload, root }, entries, [...reuse, '--modify-window=-1']);
+  // With this option twice, a pack is built on an earlier one that has a similar name.
+  const reuse = basis ? listBasisOptions([basis]).concat('--fuzzy', '--fuzzy') : [];
+  await send(session, { ...upload, root }, entries, reuse);
   return commit;
 }
 

@@ -22,6 +22,7 @@ import { readDigest, readDigests } from '../../project/files/digest.ts';
 import { toStoredEntry } from '../../project/files/entry.ts';
 import { listTree } from '../../project/files/listing.ts';
 import { logHandoverError, logIfHandoverBug } from '../error-log.ts';
+import { sharePacks } from '../packs.ts';
 import { identify } from '../paths.ts';
 import { greeting, HANDOVER_VERSION, parseGreeting } from '../protocol.ts';
 import { listChanging, markOpenFiles } from './changing-files.ts';
@@ -82,6 +83,7 @@ const handlers = {
     pending = { directory };
   },
   link: createLinks,
+  sharePacks,
   digest: (root: string) =>
     listTree(root, '.').map((entry) => ({
       ...toStoredEntry(entry),

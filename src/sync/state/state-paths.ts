@@ -6,6 +6,7 @@
  *     workspaces/KEY/unfetched exists after an interrupted command (`unfetched.ts`)
  *     workspaces/KEY/removed   an earlier place of the trash (`migration.ts`)
  *     listings/KEY/NAME        the last listing of a workspace (`listing-cache.ts`)
+ *     listings/digests-KEY     the digests of a project (`project/files/digest-cache.ts`)
  *     projects/KEY             the record of a project (`project/copy/project-record.ts`)
  *     projects/.lock-KEY       see `link-lock.ts`
  *     conflicts/NAME           results that could not be installed in their project

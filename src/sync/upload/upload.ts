@@ -1,18 +1,16 @@
 /** Sends the project's changes to a workspace whose own changes have been fetched. */
 import { dirname } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { orUndefined } from '../../core/result.ts';
 import { formatNames } from '../../core/text/name-list.ts';
 import { formatSize } from '../../core/text/quantity.ts';
 import { randomName } from '../../os/random-name.ts';
-import { ignoreMissing } from '../../os/system-error.ts';
 import {
   agreeOnDirectory,
   type Base,
   type BaseUpdate,
   forgetNames,
 } from '../../project/files/base.ts';
-import { readDigest } from '../../project/files/digest.ts';
+import { findDigests } from '../../project/files/digest-cache.ts';
 import {
   createDirectoryEntry,
   type DirectoryEntry,
@@ -78,11 +76,7 @@ function listLocal(comparison: Upload): UploadSides['local'] {
   const sendable = selectSendable(tree, policy);
   for (const notice of sendable.notices) report('notice', notice);
 
-  const digests = new Map<string, string>();
-  for (const entry of sendable.entries) {
-    const digest = orUndefined(() => readDigest(local.root, entry), ignoreMissing);
-    if (digest !== undefined) digests.set(entry.name, digest);
-  }
+  const digests = findDigests(local.root, sendable.entries);
   const entries = new Map<string, Entry>();
   for (const entry of listDirectories(comparison)) entries.set(entry.name, entry);
   for (const entry of local.entries) entries.set(entry.name, entry);
