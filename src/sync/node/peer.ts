@@ -9,8 +9,6 @@ export function createPeer(request: SyncRequest, report: Reporter): RsyncPeer {
   const { node, destination, remoteShell, clientEnvironment, leaseMs } = request;
   const options = [
     `--host=${node}`,
-    // A shell that waits for the next request must not take a job's place.
-    '--cpus=0',
     `--rsh=${formatCommand(...remoteShell)}`,
     `--lease=${leaseMs / 1000}`,
   ];
