@@ -14,7 +14,7 @@ import { withShell } from './node/shell-pool.ts';
 import { NodeError } from './node/shell-session.ts';
 
 // By default, the heap grows to four times the live data, which doubles the peak for a large project.
-setFlagsFromString('--heap-growing-percent=20');
+setFlagsFromString('--heap-growing-percent=50');
 
 const send = (event: SyncEvent): void => printLine(1, JSON.stringify(event));
 const sendStack = (error: unknown): void =>
