@@ -5,6 +5,7 @@ import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { buildHostScript } from '../installation/installation.ts';
 import { findLastRoot, findProject, type Project } from '../project/copy/identity.ts';
+import { suggestSyncCommand } from '../project/copy/workspace-command.ts';
 import { findRejection } from '../project/files/base.ts';
 import { readDigest } from '../project/files/digest.ts';
 import type { Entry } from '../project/files/entry.ts';
@@ -128,8 +129,9 @@ async function checkSaved(
   });
   if (unsaved.length === 0) return;
   const names = formatNames(unsaved.map(({ name }) => name));
+  const command = suggestSyncCommand(projectId, node, '--include', 'PATH', 'true');
   throw new Error(
-    `only the node has this version of ${names}; get what you need with dsh --sync -H ${node} --include PATH true, and then pass --force`,
+    `only the node has this version of ${names}; get what you need with ${command}, and then pass --force`,
   );
 }
 

@@ -4,7 +4,7 @@ import type { StartFailure } from '../../core/command/command-state.ts';
 import type { RunnerPlacement } from '../../core/command/placement.ts';
 import { createCredentialFilter, listWithheld } from '../../core/credentials.ts';
 import { orUndefined } from '../../core/result.ts';
-import { quoteIfNeeded } from '../../core/text/shell-command.ts';
+import { formatSuggestion, listShellOptions } from '../../core/text/shell-command.ts';
 import { editCommandText, readCommandText } from '../../core/wire/command.ts';
 import { fromBytes, readStrings } from '../../os/processes/process-attributes.ts';
 import { identifyHost, readHostIdentity } from '../../ssh/host-identity.ts';
@@ -113,19 +113,19 @@ export function omitCredentials(command: Uint8Array): Uint8Array {
 }
 
 function refuse(request: JobRequest, { destination, suggestion }: RunnerPlacement): StartFailure {
-  const shell = request.remoteShell.map(quoteIfNeeded).join(' ');
-  const option = shell === 'ssh' ? '' : `-e ${quoteIfNeeded(shell)} `;
+  const options = listShellOptions(request.remoteShell);
+  const trust = formatSuggestion(['dshctl', 'trust', ...options, destination]);
   const hint = suggestion ? ` (did you mean ${suggestion}?)` : '';
   const reason = isQuery(request)
     ? `not a node, and no job was handed over to it${hint}`
-    : `not a trusted host${hint}, and this command would give it your files and localhost; if it is your own machine, run: dshctl trust ${option}${quoteIfNeeded(destination)}; otherwise ${suggestSync(request)}`;
+    : `not a trusted host${hint}, and this command would give it your files and localhost; if it is your own machine, run: ${trust}; otherwise ${suggestSync(request)}`;
   return { kind: 'untrusted', reason, isFinal: true };
 }
 
 function suggestSync(request: JobRequest): string {
   const argv = orUndefined(() => readStrings(getWatchablePid(request), 'cmdline')) ?? [];
   const [program = '', ...args] = argv.map(fromBytes);
-  const command = ['dsh', '--sync', ...args].map(quoteIfNeeded).join(' ');
+  const command = formatSuggestion(['dsh', '--sync', ...args]);
   const isTypable =
     basename(program) === 'dsh' && !request.isRecipe && command.length <= COMMAND_CHARACTERS_MAX;
   return isTypable ? `run: ${command}` : 'run the command with dsh --sync';

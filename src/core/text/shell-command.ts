@@ -27,3 +27,14 @@ export function quoteForShell(argument: string): string {
 export function quoteIfNeeded(argument: string): string {
   return /^[\w./:@=-]+$/.test(argument) ? argument : quoteForShell(argument);
 }
+
+/** Returns a command that a message suggests, as a person would type it. */
+export function formatSuggestion(argv: readonly string[]): string {
+  return argv.map(quoteIfNeeded).join(' ');
+}
+
+/** Returns the options with which a suggested command uses the same remote shell. */
+export function listShellOptions(remoteShell: readonly string[]): string[] {
+  const shell = formatSuggestion(remoteShell);
+  return shell === 'ssh' ? [] : ['-e', shell];
+}

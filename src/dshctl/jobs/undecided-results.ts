@@ -16,7 +16,12 @@ export function describeUndecidedResults(jobId: string): string | undefined {
       const filter = createPathFilter(project ? readDecisions(project) : noDecisions);
       const undecided = selectUndecided(results, filter);
       if (undecided.length === 0) continue;
-      return describeUnfetched(findLastRoot(id), node, undecided, findRealPath('.') ?? '/');
+      return describeUnfetched(
+        { id, root: findLastRoot(id) },
+        node,
+        undecided,
+        findRealPath('.') ?? '/',
+      );
     }
   }
   return undefined;

@@ -3,12 +3,12 @@
  * need them, wherever it runs.
  */
 import { formatNames } from '../../core/text/name-list.ts';
-import { quoteIfNeeded } from '../../core/text/shell-command.ts';
 import { trimSlash } from '../files/names.ts';
 import type { Project } from './identity.ts';
 import type { PathFilter } from './path-filter.ts';
 import { type ProjectRecord, readProjectRecord, updateProjectRecord } from './project-record.ts';
 import { describeUnfetched, type Undecided } from './undecided.ts';
+import { suggestSyncCommand } from './workspace-command.ts';
 
 type Host = Pick<ProjectRecord['unfetched'][number], 'node' | 'destination'>;
 
@@ -62,9 +62,9 @@ export function takeMissingResults(
     const paths = results.flatMap((each) => each.paths);
     const included = formatNames(paths.filter((path) => filter.isIncluded(trimSlash(path))));
     return [
-      undecided.length > 0 ? describeUnfetched(root, node, undecided, directory) : [],
+      undecided.length > 0 ? describeUnfetched({ id, root }, node, undecided, directory) : [],
       included
-        ? `only ${node} has ${included}, which you have since included; to fetch that, run: dsh --sync -H ${quoteIfNeeded(node)} true`
+        ? `only ${node} has ${included}, which you have since included; to fetch that, run: ${suggestSyncCommand(id, node, 'true')}`
         : [],
     ].flat();
   });

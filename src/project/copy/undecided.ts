@@ -2,15 +2,17 @@
 import { lstatSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { formatSize } from '../../core/text/quantity.ts';
-import { quoteIfNeeded } from '../../core/text/shell-command.ts';
+import { formatSuggestion } from '../../core/text/shell-command.ts';
 import { type Entry, sumSizes } from '../files/entry.ts';
 import { walkTree } from '../files/listing.ts';
 import { trimSlash } from '../files/names.ts';
 import { formatRule, type IgnoreRule, toRuleKey } from './decisions.ts';
 import { createMarkerCheck, isDisposable } from './disposable.ts';
+import type { Project } from './identity.ts';
 import { findIgnoreRules } from './ignored.ts';
 import type { PathFilter } from './path-filter.ts';
 import type { Selection } from './selection.ts';
+import { suggestSyncCommand } from './workspace-command.ts';
 
 /** What one ignore rule hides. */
 export interface Undecided {
@@ -48,7 +50,7 @@ export function checkDecided(
     const size = `${each.isPartial ? 'over ' : ''}${formatSize(each.sizeBytes)}`;
     return describeRule(each, [size]);
   });
-  const option = `--include ${suggestPath(root, undecided, process.cwd())}`;
+  const option = formatSuggestion(['--include', suggestPath(root, undecided, process.cwd())]);
   throw new Error(
     `decide about what git ignores: ${joinParts(parts)}; to copy a path, add ${option}; to leave out all that is not included, run: dshctl uninclude --ignored`,
   );
@@ -111,14 +113,14 @@ export function createRuleFor(name: string): IgnoreRule {
  * @param directory The working directory, to which the commands are relative.
  */
 export function describeUnfetched(
-  root: string,
+  { id, root }: Project,
   node: string,
   undecided: readonly Undecided[],
   directory: string,
 ): string {
   const parts = joinParts(undecided.map((each) => describeRule(each, [])));
   const path = suggestPath(root, undecided, directory);
-  const command = `dsh --sync -H ${quoteIfNeeded(node)} --include ${path} true`;
+  const command = suggestSyncCommand(id, node, '--include', path, 'true');
   return `${node} has results that git ignores: ${parts}; to fetch a path, run: ${command}; to leave out all that is not included, run: dshctl uninclude --ignored`;
 }
 
@@ -147,9 +149,7 @@ function suggestPath(root: string, undecided: readonly Undecided[], directory: s
   if (undecided.length > 1) return 'PATH';
   const { rule, paths } = undecided[0]!;
   const toWord = (name: string): string => relative(directory, join(root, name)) || '.';
-  if (paths.length === 1) {
-    return quoteIfNeeded(toWord(paths[0]!).replaceAll(/[*?[\]{}()]/g, '\\$&'));
-  }
+  if (paths.length === 1) return toWord(paths[0]!).replaceAll(/[*?[\]{}()]/g, '\\$&');
   const isAnchored = trimSlash(rule.pattern).includes('/');
-  return quoteIfNeeded(toWord(join(rule.directory, isAnchored ? '.' : '**', rule.pattern)));
+  return toWord(join(rule.directory, isAnchored ? '.' : '**', rule.pattern));
 }

@@ -3,8 +3,8 @@ import { statfsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { formatNames } from '../../core/text/name-list.ts';
 import { formatSize } from '../../core/text/quantity.ts';
-import { quoteIfNeeded } from '../../core/text/shell-command.ts';
 import { readSizeLimitBytes } from '../../project/copy/size-limit.ts';
+import { suggestSyncCommand } from '../../project/copy/workspace-command.ts';
 import {
   type Base,
   findRejection,
@@ -103,7 +103,7 @@ export function listUnapplied(
 
 /** Reports a failure for each reason. */
 export function reportProblems(
-  { workspace, remote, report }: Comparison,
+  { workspace, remote, projectId, report }: Comparison,
   problems: Problems,
 ): void {
   const node = workspace.peer.host.name;
@@ -114,7 +114,7 @@ export function reportProblems(
     const advice =
       reason === JOURNAL_REASON
         ? ''
-        : `; each command there tries again, until you remove that with dsh --sync -H ${quoteIfNeeded(node)} rm PATH, or leave it out with dshctl uninclude PATH`;
+        : `; each command there tries again, until you remove that with ${suggestSyncCommand(projectId, node, 'rm', 'PATH')}, or leave it out with dshctl uninclude PATH`;
     report('failure', `did not fetch ${list} from ${node}: ${reason}${advice}`);
   }
 }

@@ -5,9 +5,9 @@
 import { rmSync } from 'node:fs';
 import * as v from 'valibot';
 import { orUndefined } from '../../core/result.ts';
-import { quoteIfNeeded } from '../../core/text/shell-command.ts';
 import { defineRecordFormat } from '../../installation/record-format.ts';
 import { listIfExists } from '../../os/read-files.ts';
+import { suggestSyncCommand } from '../../project/copy/workspace-command.ts';
 import type { PreparedWorkspace, Reporter } from '../protocol.ts';
 import { locateWorkspaceRecord, locateWorkspaceRecords } from './state-paths.ts';
 
@@ -55,7 +55,7 @@ export function listUnfetched(
 export function reportUnfetched(projectId: string, report: Reporter): void {
   const onError = (error: unknown): void => report('warning', (error as Error).message);
   for (const { path, node } of listUnfetched(projectId, onError)) {
-    const command = `dsh --sync -H ${quoteIfNeeded(node)} true`;
+    const command = suggestSyncCommand(projectId, node, 'true');
     report(
       'warning',
       `an interrupted command may have left results on ${node}, which this command will not see; to fetch them, run: ${command}`,
