@@ -75,6 +75,8 @@ export interface PreparedWorkspace {
 export interface StartState {
   readonly lastConflict: string;
   readonly marker: string;
+  /** Whether another node may have had results that the workspace lacks. */
+  readonly lacksResults: boolean;
 }
 
 /** A line on the program's stdout. The last one for each request is `done` or `error`. */

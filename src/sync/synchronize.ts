@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { formatSize } from '../core/text/quantity.ts';
 import { describeRemoval } from '../installation/node-storage.ts';
 import { createMatcher, formatSpec, type PathSpec } from '../project/copy/decisions.ts';
+import { clearUnfetched, markUnfetched, takeUnfetched } from '../project/copy/unfetched.ts';
 import { sumSizes } from '../project/files/entry.ts';
 import { listAllAncestors } from '../project/files/names.ts';
 import { removeAbandonedStaging } from '../project/receive/staging.ts';
@@ -24,7 +25,6 @@ import type { PreparedWorkspace, StartState, SyncRequest } from './protocol.ts';
 import { saveRecord, type SyncRecord, withSyncRecord } from './state/record.ts';
 import { detectRestore, recoverRecord } from './compare/recovery.ts';
 import { type ListingScope, type ListingStart, listWorkspace } from './node/remote-listing.ts';
-import { clearUnfetched, reportUnfetched } from './state/unfetched.ts';
 import { sendChanges } from './upload/upload.ts';
 import type { Workspace } from './node/workspace.ts';
 
@@ -73,7 +73,7 @@ export function prepareWorkspace(
       );
       if (!project.isShared && !workspace.isInUse) record.pendingCommandCount = 0;
       if (outcome !== 'unchanged') saveRecord(record);
-      clearUnfetched(workspace.lockPath);
+      clearUnfetched(record.directory);
       if (problems.size === 0) removeAbandonedStaging(files.root);
       if (outcome === 'conflict') {
         throw new Error(
@@ -91,11 +91,17 @@ export function prepareWorkspace(
       checkProjectSize(files);
       if (!(await sendChanges({ ...comparison, local: files }, new Set(problems.keys())))) continue;
       reportUnresolved(project.projectId, project.report);
-      reportUnfetched(project.projectId, project.report);
+      const warn = (error: unknown): void => project.report('warning', (error as Error).message);
+      const unfetched = takeUnfetched(project.projectId, warn);
+      for (const message of unfetched) project.report('warning', message);
       record.pendingCommandCount += 1;
       saveRecord(record);
       await awaitClockTick(workspace);
-      return { lastConflict: record.lastConflict, marker: workspace.marker };
+      return {
+        lastConflict: record.lastConflict,
+        marker: workspace.marker,
+        lacksResults: unfetched.length > 0,
+      };
     }
     throw new Error(
       'a running command keeps changing the files to send; try again when it has finished',
@@ -124,11 +130,21 @@ export function collectResults(
       const message = `a concurrent command had a conflict, so some results may be in ${record.lastConflict}`;
       project.report('failure', message);
     }
+    // A job that was lost on another node has just repeated that work.
+    if (start.lacksResults && request.jobId === undefined) {
+      project.report(
+        'failure',
+        'this command has run without the results that another node may have',
+      );
+    }
     const comparison = await compare(workspace, project, record);
     const changes = findChanges(comparison);
     const phase = request.hasSucceeded ? 'after-success' : 'after-failure';
     const { problems } = await fetchChanges(comparison, changes, phase);
     reportProblems(comparison, problems);
+    if (problems.size > 0) {
+      await markUnfetched(record.directory, project.projectId, workspace.peer.host.name);
+    }
     record.pendingCommandCount = Math.max(record.pendingCommandCount - 1, 0);
     saveRecord(record);
     reportMissingIncludes(comparison, given);

@@ -12,7 +12,7 @@ import {
 import { readCommandContext } from '../../export-policy/command-grants.ts';
 import { readLocalMounts } from '../../os/mounts/local-mounts.ts';
 import type { PreparedWorkspace, Reporter, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
-import { markUnfetched } from '../../sync/state/unfetched.ts';
+import { markUnfetched } from '../../project/copy/unfetched.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
 import { findCommandRules } from '../filesystem/session/command-rules.ts';
 import { logStack } from '../log.ts';
@@ -70,7 +70,8 @@ function createFiles(
   prepared: PreparedWorkspace,
   launchParameters: LaunchParameters,
 ): CommandFiles {
-  const { directory, lockPath } = prepared;
+  const { directory, lockPath, recordDirectory, project } = prepared;
+  const markIncomplete = (): Promise<void> => markUnfetched(recordDirectory, project.id, sync.node);
   let onFailure = (_message: string): void => {};
   let isFetching = false;
 
@@ -99,12 +100,12 @@ function createFiles(
       running.delete(prepared);
       isFetching = true;
       const outcome = await enqueue(sync, { prepared, hasSucceeded }, onFailure);
-      if (outcome.kind === 'error') await markUnfetched(prepared, sync.node);
+      if (outcome.kind === 'error') await markIncomplete();
       stopFetching(outcome.kind === 'error' ? outcome.message : undefined);
     },
     release() {
-      // Otherwise `close` has been called, and knows the outcome.
-      if (running.has(prepared)) void markUnfetched(prepared, sync.node);
+      // The next command may start before an aborted fetch has ended.
+      if (running.has(prepared) || isFetching) void markIncomplete();
       running.delete(prepared);
       stopFetching('interrupted');
       sync.controller.abort();

@@ -18,6 +18,7 @@ import { openProject, type Project } from '../../project/copy/identity.ts';
 import { rememberIncludes } from '../../project/copy/includes.ts';
 import { takeMissingResults } from '../../project/copy/remote-results.ts';
 import { findProjectRoot } from '../../project/copy/root.ts';
+import { takeUnfetched } from '../../project/copy/unfetched.ts';
 import { LoginError } from '../../ssh/filtered-login.ts';
 import type { Handover } from '../node/job.ts';
 import { planSnapshot, type Snapshot } from '../snapshot.ts';
@@ -69,8 +70,11 @@ export async function handOver(
   const untrustedIdentity = await findUntrustedIdentity(target);
   const { filter } = rememberIncludes(project, given.includedPaths, untrustedIdentity);
   const { host, isStandalone } = target.session;
-  const [missing] = takeMissingResults(project, filter, process.cwd());
-  if (missing) throw new Error(missing);
+  const missing = [
+    ...takeMissingResults(project, filter, process.cwd()),
+    ...takeUnfetched(project.id, (error) => notify?.((error as Error).message)),
+  ];
+  if (missing.length > 0) throw new Error(missing.join('; '));
   const request = isStandalone ? withoutCluster(given) : given;
   const dependency = await resolveAfter(
     request,

@@ -21,7 +21,8 @@ import {
 import type { Target } from '../../project/receive/target.ts';
 import { acquireLinkLock } from '../state/link-lock.ts';
 import { assignTimes, type DownloadContext } from './local-times.ts';
-import { locateTrash, locateWorkspaceRecords } from '../state/state-paths.ts';
+import { locateWorkspaceRecords } from '../../project/copy/unfetched.ts';
+import { locateTrash } from '../state/state-paths.ts';
 import { findWideningSteps } from './widening.ts';
 
 /** The project that gets results. */

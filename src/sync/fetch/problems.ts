@@ -11,6 +11,7 @@ import {
   findRemoteChanges,
   type RemoteChanges,
 } from '../../project/files/base.ts';
+import { type Entry, sumSizes } from '../../project/files/entry.ts';
 import { isForbiddenName } from '../../project/files/fetchable.ts';
 import { readLocalEntry } from '../../project/files/listing.ts';
 import { groupByParent } from '../../project/files/names.ts';
@@ -32,11 +33,13 @@ const JOURNAL_REASON = 'that may be the journal of another file that has not arr
 
 /** Returns the changes that exceed the size limit or a disk, and those that must wait for them. */
 export function predictProblems(
-  { record, local }: Comparison,
+  comparison: Comparison,
   { changes, removals }: RemoteChanges,
 ): Problems {
+  const { record, local } = comparison;
   const files = changes.filter(({ name, kind }) => kind === 'file' && !isForbiddenName(name));
-  const problems = selectOversized(files, createBudgetFinder(local));
+  if (files.length === 0) return new Map();
+  const problems = selectOversized(files, createBudgetFinder(local, findLimit(comparison, files)));
   if (problems.size === 0) return problems;
 
   const all = [
@@ -55,13 +58,27 @@ export function predictProblems(
   return problems;
 }
 
+/**
+ * Returns the budget of the results that are not included. Of those that exceed the limit, only as
+ * many arrive as fit beside the project. It would otherwise outgrow the limit, which stops commands.
+ */
+function findLimit({ record, local, remote }: Comparison, files: readonly Entry[]): Budget {
+  const limitBytes = readSizeLimitBytes();
+  const reason = `the results exceed DSH_SNAPSHOT_LIMIT, ${formatSize(limitBytes)}, which does not apply to included paths`;
+  const sumLimited = (entries: readonly Entry[]): number =>
+    sumSizes(entries.filter(({ name }) => !local.filter.isIncluded(name)));
+  if (!record.hasDeferredChanges && sumLimited(files) <= limitBytes) {
+    return { bytes: limitBytes, reason };
+  }
+  const changed = new Set(files);
+  const others = [...remote.entries.values()].filter(
+    (entry) => record.base.common.has(entry.name) && !changed.has(entry),
+  );
+  return { bytes: limitBytes - sumLimited(others), reason };
+}
+
 /** Returns a function that lists a file's budgets: the limit, the project's disk, and its own. */
-function createBudgetFinder({ root, filter }: FileSet): (name: string) => Budget[] {
-  const bytes = readSizeLimitBytes();
-  const limit = {
-    bytes,
-    reason: `the results exceed DSH_SNAPSHOT_LIMIT, ${formatSize(bytes)}, which does not apply to included paths`,
-  };
+function createBudgetFinder({ root, filter }: FileSet, limit: Budget): (name: string) => Budget[] {
   const [disks, directories] = [new Map<number, Budget>(), new Map<string, Budget>()];
 
   function findDisk(directory: string): Budget {
@@ -114,7 +131,7 @@ export function reportProblems(
     const advice =
       reason === JOURNAL_REASON
         ? ''
-        : `; each command there tries again, until you remove that with ${suggestSyncCommand(projectId, node, 'rm', 'PATH')}, or leave it out with dshctl uninclude PATH`;
+        : `; each command there tries again, until you fix that, remove the file with ${suggestSyncCommand(projectId, node, 'rm', 'PATH')}, or leave it out with dshctl uninclude PATH`;
     report('failure', `did not fetch ${list} from ${node}: ${reason}${advice}`);
   }
 }

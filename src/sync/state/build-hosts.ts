@@ -5,7 +5,7 @@ import {
   readProjectRecord,
   updateProjectRecord,
 } from '../../project/copy/project-record.ts';
-import { listUnfetched } from './unfetched.ts';
+import { listUnfetched } from '../../project/copy/unfetched.ts';
 
 type Host = ProjectRecord['buildHosts'][number];
 

@@ -3,7 +3,7 @@
  *
  *     workspaces/KEY/record    the record of a workspace (`record.ts`)
  *     workspaces/KEY/base.NAME the base that the record names
- *     workspaces/KEY/unfetched exists after an interrupted command (`unfetched.ts`)
+ *     workspaces/KEY/unfetched exists after an incomplete fetch (`project/copy/unfetched.ts`)
  *     workspaces/KEY/removed   an earlier place of the trash (`migration.ts`)
  *     listings/KEY/NAME        the last listing of a workspace (`listing-cache.ts`)
  *     listings/digests-KEY     the digests of a project (`project/files/digest-cache.ts`)
@@ -17,12 +17,8 @@ import { homedir } from 'node:os';
 import { basename } from 'node:path';
 import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
 import { getFirstRoot } from '../../project/copy/project-record.ts';
+import { locateWorkspaceRecords } from '../../project/copy/unfetched.ts';
 import { hashValue } from '../../project/files/digest.ts';
-
-/** Returns the directory of all workspace records. */
-export function locateWorkspaceRecords(): string {
-  return `${getStateHome()}/${HOME_STATE_DIRECTORY}/workspaces`;
-}
 
 /** Returns the directory of the record for the workspace that has this lock file. */
 export function locateWorkspaceRecord(lockPath: string): string {

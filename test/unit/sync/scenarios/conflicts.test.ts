@@ -1,7 +1,7 @@
 /** Tests `dsh --sync` without a network: conflicts, and the changes that an upload must not overwrite. */
 import { describe, expect, test } from 'vitest';
 import { NodeError, type ShellSession } from '../../../../src/sync/node/shell-session.ts';
-import { markUnfetched } from '../../../../src/sync/state/unfetched.ts';
+import { markUnfetched } from '../../../../src/project/copy/unfetched.ts';
 import { type LocalSync, useLocalSync } from '../../../fixtures/local-sync.ts';
 import {
   accept,
@@ -138,13 +138,17 @@ test(
     const sync = createProject('git init -q ../other');
     const warnings = (): string[] =>
       takeMessages(sync).match(/may have left results on \w+/g) ?? [];
-    await markUnfetched(await sync.request(), 'one');
+    const interrupt = async (): Promise<void> => {
+      const { recordDirectory, project } = await sync.request();
+      await markUnfetched(recordDirectory, project.id, 'one');
+    };
+    await interrupt();
     await sync.run(':', { node: 'two', directory: `${sync.home}/other` });
     expect(warnings()).toEqual([]);
     await sync.run(':', { node: 'two' });
     expect(warnings()).toEqual(['may have left results on one']);
 
-    await markUnfetched(await sync.request(), 'one');
+    await interrupt();
     await sync.run(':');
     expect(warnings()).toEqual([]);
   },

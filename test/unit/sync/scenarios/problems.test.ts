@@ -74,6 +74,29 @@ describe('a result that cannot be copied', options, () => {
     expect(sync.failures).toEqual([]);
   });
 
+  test('does not arrive in parts that would take the project over the limit', async () => {
+    limitSize();
+    const sync = createProject();
+    await sync.run('mkdir many; for at in 1 2 3 4 5 6 7 8; do truncate -s 300K many/$at; done');
+    await sync.run(':');
+    expect(sync.shell('ls many | wc -l')).toBe('3');
+    await sync.run('rm -r many');
+    expect(sync.shell('ls')).toBe('');
+  });
+
+  test('fails the next command on another node, which runs without it', async () => {
+    limitSize();
+    const sync = createProject('echo old >model');
+    await sync.run('truncate -s 2M model');
+    takeMessages(sync);
+    await sync.run(':', { node: 'two' });
+    expect(takeMessages(sync)).toMatch(
+      /left results on one.*\nFAILURE this command has run without/,
+    );
+    await sync.run(':', { node: 'two' });
+    expect(takeMessages(sync)).toBe('');
+  });
+
   test('keeps what may be its journal from arriving, until it fits', async () => {
     limitSize();
     const sync = createProject('mkdir d; echo old | tee d/db d/db-shm d/gone >d/notes');

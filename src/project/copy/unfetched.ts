@@ -1,15 +1,14 @@
 /**
- * Remembers the workspaces whose results have not been fetched, as after a killed client, so that a
- * command on another node does not run without them unnoticed.
+ * Remembers the workspaces with results that have not been fetched, as after a killed client, so that
+ * a command elsewhere does not succeed without them unnoticed.
  */
 import { rmSync } from 'node:fs';
 import * as v from 'valibot';
 import { orUndefined } from '../../core/result.ts';
+import { getStateHome, HOME_STATE_DIRECTORY } from '../../installation/private-directory.ts';
 import { defineRecordFormat } from '../../installation/record-format.ts';
 import { listIfExists } from '../../os/read-files.ts';
-import { suggestSyncCommand } from '../../project/copy/workspace-command.ts';
-import type { PreparedWorkspace, Reporter } from '../protocol.ts';
-import { locateWorkspaceRecord, locateWorkspaceRecords } from './state-paths.ts';
+import { suggestSyncCommand } from './workspace-command.ts';
 
 const FILE_NAME = 'unfetched';
 const schema = v.object({ project: v.string(), node: v.string() });
@@ -22,15 +21,24 @@ export const unfetchedFormat = defineRecordFormat({
   advise: () => 'delete it; it says that an interrupted --sync command has left results on a node',
 });
 
-/** Records that a command has ended without a complete fetch. Never rejects, because its client may be gone. */
-export async function markUnfetched(prepared: PreparedWorkspace, node: string): Promise<void> {
-  const path = `${prepared.recordDirectory}/${FILE_NAME}`;
-  await unfetchedFormat.writeAsync(path, { project: prepared.project.id, node }).catch(() => {});
+/** Returns the directory of all workspace records. */
+export function locateWorkspaceRecords(): string {
+  return `${getStateHome()}/${HOME_STATE_DIRECTORY}/workspaces`;
 }
 
-/** Removes the sentinel file of the workspace that has this lock file, if there is one. */
-export function clearUnfetched(lockPath: string): void {
-  rmSync(`${locateWorkspaceRecord(lockPath)}/${FILE_NAME}`, { force: true });
+/** Records that a command has ended without a complete fetch. Never rejects, because its client may be gone. */
+export async function markUnfetched(
+  recordDirectory: string,
+  project: string,
+  node: string,
+): Promise<void> {
+  const path = `${recordDirectory}/${FILE_NAME}`;
+  await unfetchedFormat.writeAsync(path, { project, node }).catch(() => {});
+}
+
+/** Removes the sentinel file of a workspace, if there is one. */
+export function clearUnfetched(recordDirectory: string): void {
+  rmSync(`${recordDirectory}/${FILE_NAME}`, { force: true });
 }
 
 /**
@@ -51,15 +59,14 @@ export function listUnfetched(
   });
 }
 
-/** Warns about a project's unfetched workspaces, only once, as a node may be gone for good. */
-export function reportUnfetched(projectId: string, report: Reporter): void {
-  const onError = (error: unknown): void => report('warning', (error as Error).message);
-  for (const { path, node } of listUnfetched(projectId, onError)) {
-    const command = suggestSyncCommand(projectId, node, 'true');
-    report(
-      'warning',
-      `an interrupted command may have left results on ${node}, which this command will not see; to fetch them, run: ${command}`,
-    );
+/**
+ * Returns a message for each of a project's unfetched workspaces. It does so only once, as a node may
+ * be gone for good.
+ */
+export function takeUnfetched(projectId: string, onError: (error: unknown) => void): string[] {
+  return listUnfetched(projectId, onError).map(({ path, node }) => {
     rmSync(path, { force: true });
-  }
+    const command = suggestSyncCommand(projectId, node, 'true');
+    return `an earlier command may have left results on ${node}; to fetch them, run: ${command}; the next command goes on without them`;
+  });
 }
