@@ -25,7 +25,7 @@ fail() {
 
 # Checks for the programs and options of every later step, so that --sync cannot work once and fail after an edit.
 require_programs() {
-  [ -z "${has_programs-}" ] || return 0
+  [ -z "${is_reused-}" ] || return 0
   for each in git:git rsync:rsync flock:util-linux find:findutils grep:grep sed:sed; do
     command -v "${each%:*}" >/dev/null || fail_missing "${each%:*}" "${each#*:}"
   done
@@ -40,7 +40,6 @@ require_programs() {
   case $(git --version) in
     'git version 1.'* | 'git version 2.'[0-9].* | 'git version 2.1'[0-5].*) fail_missing 'git 2.16 or later' git ;;
   esac
-  has_programs=yes
 }
 
 has_coreutils_options() {
@@ -69,6 +68,8 @@ create_workspace() {
   esac
   printf '%s\0' "$data_home"
   find_workspace "${data_home:-$HOME/.local/share}/dsh-workspaces" "$@"
+  # XDG_DATA_HOME may have changed since this shell has started. src/sync/node/shell-pool.ts starts another.
+  [ -d "$storage" ] || [ -z "${is_reused-}" ] || fail 'a new workspace needs a new shell'
   [ -d "$storage" ] || (umask 077 && mkdir -p "$storage")
   lock_workspace "$storage"
   [ -L "$storage/origin" ] || ln -s "$origin" "$storage/origin"
@@ -101,6 +102,7 @@ lock_workspace() {
 
 # Lets other transfers and dshctl clean have the workspace, while this shell waits for the next request.
 leave_workspace() {
+  is_reused=yes
   exec 8>&-
   cd /
 }
@@ -218,7 +220,8 @@ describe_children() {
     [ ! -r "$each/." ] || set -- "$@" "$each"
   done
   [ $# -gt 0 ] || return 0
-  describe "$@" -mindepth 1 -maxdepth 1 -type d -readable -executable ! -empty -printf '%p//i%T@\0' -o
+  # The empty format keeps find from reordering the tests, because -empty fails on an unreadable directory.
+  describe "$@" -mindepth 1 -maxdepth 1 -type d -readable -executable -printf '' ! -empty -printf '%p//i%T@\0' -o
 }
 
 describe_descendants() {

@@ -43,7 +43,7 @@ export async function uploadProject(
   const entries = announceUpload(session, project, snapshot.policy);
   const digests = findDigests(root, entries);
   const reuse = project.basis ? [`--copy-dest=${project.basis}`] : [];
-  await send(session, project, entries, reuse);
+  await sendWithBasis(session, project, entries, reuse);
   const hasRepository = existsSync(`${root}/.git`);
   const commit = hasRepository ? await uploadRepository(session, project, snapshot) : undefined;
 
@@ -109,7 +109,7 @@ async function uploadRepository(
   }));
   // With this option twice, a pack is built on an earlier one that has a similar name.
   const reuse = basis ? listBasisOptions([basis]).concat('--fuzzy', '--fuzzy') : [];
-  await send(session, { ...upload, root }, entries, reuse);
+  await sendWithBasis(session, { ...upload, root }, entries, reuse);
   return commit;
 }
 
@@ -186,6 +186,21 @@ function announceUpload(
   for (const notice of notices) notify?.(notice);
   notify?.(`copying ${tree.root} (${formatSize(sumSizes(entries))}) to ${node}`);
   return entries;
+}
+
+/** Sends a tree with the options that name its basis. If a job has made that unreadable, does without. */
+async function sendWithBasis(
+  session: HandoverSession,
+  upload: Upload,
+  entries: readonly Entry[],
+  options: readonly string[],
+): Promise<void> {
+  try {
+    await send(session, upload, entries, options);
+  } catch (error) {
+    if (!upload.basis || !(error as Error).message.includes(upload.basis)) throw error;
+    await send(session, upload, entries, []);
+  }
 }
 
 function send(

@@ -97,7 +97,7 @@ export function listBasisOptions(bases: readonly string[]): string[] {
 
 /** Returns whether a transfer has failed because of ENOSPC or EDQUOT. */
 export function isOutOfSpace({ message }: Error): boolean {
-  return /\((?:28|122)\)/.test(message);
+  return /\((?:28|122)\)|No space left on device|Disk quota exceeded/.test(message);
 }
 
 async function runRsync(

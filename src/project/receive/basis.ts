@@ -1,9 +1,9 @@
 /** Finds the local files from which rsync can build a download, so that only differences are sent. */
-import { constants, copyFileSync, existsSync, mkdirSync, renameSync } from 'node:fs';
+import { constants, copyFileSync, existsSync, mkdirSync, renameSync, statfsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { orUndefined } from '../../core/result.ts';
 import type { Base } from '../files/base.ts';
-import { type FileEntry, type Lister, parseFileVersion } from '../files/entry.ts';
+import { type FileEntry, type Lister, parseFileVersion, sumSizes } from '../files/entry.ts';
 import { readLocalEntry } from '../files/listing.ts';
 import { listAncestors } from '../files/names.ts';
 import { PARTIAL_DIRECTORY_NAME } from '../files/rsync.ts';
@@ -32,7 +32,10 @@ export function prepareBases(
   { lister, findOriginal }: Origins,
 ): string[] {
   const large = files.filter(({ size }) => size >= BASIS_BYTES_MIN);
-  const added = large.filter(({ name }) => !local.entries.has(name));
+  // A copy takes as much space as its result, which must still fit.
+  const { bsize, bavail } = statfsSync(staging.path);
+  const hasRoom = bavail * bsize > 2 * sumSizes(files);
+  const added = hasRoom ? large.filter(({ name }) => !local.entries.has(name)) : [];
   const findRenamed = createRenameFinder(
     staging.target,
     base,

@@ -21,6 +21,7 @@ import {
   mayBeJournal,
   selectOversized,
 } from '../../project/receive/problems.ts';
+import { removeAbandonedStaging } from '../../project/receive/staging.ts';
 import type { Comparison } from '../compare/comparison.ts';
 import type { FileSet } from '../compare/file-set.ts';
 
@@ -39,7 +40,14 @@ export function predictProblems(
   const { record, local } = comparison;
   const files = changes.filter(({ name, kind }) => kind === 'file' && !isForbiddenName(name));
   if (files.length === 0) return new Map();
-  const problems = selectOversized(files, createBudgetFinder(local, findLimit(comparison, files)));
+  const limit = findLimit(comparison, files);
+  const select = () => selectOversized(files, createBudgetFinder(local, limit));
+  let problems = select();
+  if (problems.values().some((reason) => reason !== limit.reason)) {
+    // The parts of an interrupted download may be what takes the space.
+    removeAbandonedStaging(local.root);
+    problems = select();
+  }
   if (problems.size === 0) return problems;
 
   const all = [

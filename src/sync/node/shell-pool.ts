@@ -2,20 +2,28 @@
 import type { FilteredLogin } from '../../ssh/filtered-login.ts';
 import { NodeError, type ShellSession, startShellSession } from './shell-session.ts';
 
+interface PooledShell {
+  readonly shell: ShellSession;
+  readonly expiryMs: number;
+}
+
+interface IdleShell extends PooledShell {
+  /** The number of scripts that it has been sent. */
+  readonly scriptCount: number;
+  readonly timer: NodeJS.Timeout;
+}
+
 /**
- * How long an unused shell stays. It is a running command to the agent and to the node, and the start of
- * another one is nothing beside a longer pause.
+ * How long after its start a shell gets further requests. It misses any change to the node's
+ * profile, and is a running command to the agent.
  */
-const IDLE_MS = 10_000;
+const LIFETIME_MS = 10_000;
 
-const idleShells = new Map<
-  string,
-  { readonly shell: ShellSession; readonly timer: NodeJS.Timeout }
->();
+const idleShells = new Map<string, IdleShell>();
 
 /**
- * Calls `use` with a shell, in which it must enter a workspace. If an earlier shell turns out to be
- * lost, `use` is called again with a new one.
+ * Calls `use` with a shell, in which it must enter a workspace. If an earlier shell exits at its first
+ * script, `use` is called again with a new one.
  *
  * @param umask This process's, which a shell inherits.
  */
@@ -26,36 +34,39 @@ export async function withShell<Value>(
 ): Promise<Value> {
   const key = JSON.stringify([login.env, umask]);
   const idle = takeIdle(key);
-  const countBefore = idle?.countResponses();
-  try {
-    return await useAndKeep(key, idle ?? (await startShellSession(login)), use);
-  } catch (error) {
-    const isLost = idle && error instanceof NodeError && idle.countResponses() === countBefore;
-    if (!isLost) throw error;
-    return await useAndKeep(key, await startShellSession(login), use);
+  if (idle) {
+    try {
+      return await useAndKeep(key, idle, use);
+    } catch (error) {
+      const hasResponded = idle.shell.countResponses() > idle.scriptCount;
+      if (!(error instanceof NodeError) || hasResponded) throw error;
+    }
   }
+  const shell = await startShellSession(login);
+  return await useAndKeep(key, { shell, expiryMs: performance.now() + LIFETIME_MS }, use);
 }
 
 async function useAndKeep<Value>(
   key: string,
-  shell: ShellSession,
+  { shell, expiryMs }: PooledShell,
   use: (shell: ShellSession) => Promise<Value>,
 ): Promise<Value> {
   using owner = new DisposableStack();
   owner.use(shell);
   const value = await use(shell);
-  if (!shell.isReusable()) return value;
+  const remainingMs = expiryMs - performance.now();
+  if (remainingMs <= 0 || !shell.isReusable()) return value;
 
   owner.move();
   shell.run('leave_workspace').catch(() => {});
-  const timer = setTimeout(() => takeIdle(key)?.[Symbol.dispose](), IDLE_MS).unref();
-  idleShells.set(key, { shell, timer });
+  const timer = setTimeout(() => takeIdle(key)?.shell[Symbol.dispose](), remainingMs).unref();
+  idleShells.set(key, { shell, expiryMs, scriptCount: shell.countResponses() + 1, timer });
   return value;
 }
 
-function takeIdle(key: string): ShellSession | undefined {
-  const { shell, timer } = idleShells.get(key) ?? {};
+function takeIdle(key: string): IdleShell | undefined {
+  const idle = idleShells.get(key);
   idleShells.delete(key);
-  clearTimeout(timer);
-  return shell;
+  clearTimeout(idle?.timer);
+  return idle;
 }

@@ -1,7 +1,12 @@
 /** Copies an upload into its staging directory on the node, and sends only what the node lacks. */
 import { dirname } from 'node:path';
 import type { Entry } from '../../project/files/entry.ts';
-import { InterruptedError, listBasisOptions, sendFiles } from '../../project/files/rsync.ts';
+import {
+  InterruptedError,
+  isOutOfSpace,
+  listBasisOptions,
+  sendFiles,
+} from '../../project/files/rsync.ts';
 import { BASIS_BYTES_MIN } from '../../project/receive/basis.ts';
 import type { Comparison } from '../compare/comparison.ts';
 import { formatCommand, NodeError } from '../node/shell-session.ts';
@@ -26,20 +31,27 @@ export async function stageFiles(
 
   const names = [...directories, ...files.map(({ name }) => name)];
   const hasBasis = workspace.hasInterruptedUpload || copies.length > 0;
-  const options = [
-    '--ignore-missing-args',
-    '--partial',
-    ...listBasisOptions([...(hasBasis ? [basis] : []), workspace.root]),
-    // A new directory would otherwise keep the current time, if its own is within the same second.
-    '--modify-window=-1',
-  ];
-  try {
-    await sendFiles(workspace.peer, { names, from: local.root, to: staging }, options);
-  } catch (error) {
-    if (error instanceof InterruptedError) throw error;
-    await workspace.shell.run('remove_uploads');
-    throw new NodeError((error as Error).message, { cause: error });
+
+  async function send(bases: readonly string[]): Promise<void> {
+    const options = [
+      '--ignore-missing-args',
+      '--partial',
+      ...listBasisOptions([...bases, workspace.root]),
+      // A new directory would otherwise keep the current time, if its own is within the same second.
+      '--modify-window=-1',
+    ];
+    try {
+      await sendFiles(workspace.peer, { names, from: local.root, to: staging }, options);
+    } catch (error) {
+      if (error instanceof InterruptedError) throw error;
+      await workspace.shell.run('remove_uploads');
+      // The basis may have taken the space.
+      if (bases.length > 0 && isOutOfSpace(error as Error)) return await send([]);
+      throw new NodeError((error as Error).message, { cause: error });
+    }
   }
+
+  await send(hasBasis ? [basis] : []);
 }
 
 /** Returns the commands that give each renamed or duplicated file a basis, from the node's own copy. */

@@ -21,10 +21,12 @@ import {
 import { dependsOnLocation, isForbiddenName } from '../../project/files/fetchable.ts';
 import { readLocalEntry } from '../../project/files/listing.ts';
 import { isAtOrBelow } from '../../project/files/names.ts';
+import { isOutOfSpace } from '../../project/files/rsync.ts';
 import { selectSendable } from '../../project/copy/tree.ts';
 import { type CommitResult, commitUpload } from './commit.ts';
 import type { Comparison, UploadSides } from '../compare/comparison.ts';
 import { findExcluded, isGone, listDeleted, type LocalFiles } from '../compare/file-set.ts';
+import { NodeError } from '../node/shell-session.ts';
 import { acquireLinkLock } from '../state/link-lock.ts';
 import { applyUpdates, saveRecord } from '../state/record.ts';
 import { describeUnordered } from '../compare/timestamps.ts';
@@ -62,7 +64,13 @@ export async function sendChanges(
 
   const lists = [plan.files, plan.touched, plan.removals, plan.directories, plan.retimed];
   if (lists.every(({ length }) => length === 0)) return true;
-  return await upload(comparison, plan, local.digests);
+  try {
+    return await upload(comparison, plan, local.digests);
+  } catch (error) {
+    if (!(error instanceof NodeError) || !isOutOfSpace(error)) throw error;
+    const advice = `log in to make room on the disk of ${workspace.root}`;
+    throw new NodeError(`${error.message}; ${advice}`, { cause: error });
+  }
 }
 
 /** Returns the local side, with the digest of each file that may have to be sent. Reports those that may not. */

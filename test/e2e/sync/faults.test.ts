@@ -8,7 +8,7 @@ const WORKSPACES = '/root/.local/share/dsh-workspaces';
 /** Adds to each listing, and plants the files, so that rsync would find them. */
 const LYING_FIND = String.raw`#!/bin/sh
 /usr/bin/find "$@"
-case $* in '. -mindepth 1 -maxdepth 1'*) ;; *) exit ;; esac
+case $* in './ '*'-mindepth 1 -maxdepth 1'*) ;; *) exit ;; esac
 mkdir -p .git/hooks out.real; echo evil | tee ../evil .git/hooks/evil out.real/planted ignored >/dev/null; ln -sfn out.real out
 for name in . ./.. .. '' /home /home/anna .git .git/hooks .GIT out; do printf './%s//d\000' "$name"; done
 for name in ../evil /home/anna/evil .git/hooks/evil ./../evil .GIT/evil out/planted; do printf './%s//f5 1 1 644\000' "$name"; done
@@ -23,7 +23,7 @@ describe('dsh --sync', { tags: syncTags }, () => {
     const { stdout, stderr } = await run(`echo old >data; $S -q true
       head -c 3M /dev/urandom >data; $S true; label status echo $?; label localSize wc -c <data
       label remote on_pod 'cat data'; label partialUploads on_pod 'ls ../.. | grep -c incoming'
-      echo new >data; dshctl uninclude build >/dev/null
+      echo new >data; dshctl uninclude build &>/dev/null
       $S -q --sh 'cat data >out; mkdir build; cat /dev/zero >build/all 2>&-; exit 0'
       label nextStatus echo $?; label result cat out`);
     expect(parseLabels(stdout), stderr).toEqual({
@@ -45,10 +45,10 @@ describe('dsh --sync', { tags: syncTags }, () => {
     expect(parseLabels(first.stdout), first.stderr).toEqual({
       status: '122',
       local: 'old',
-      nextStatus: '125',
+      nextStatus: '122',
       cleanStatus: '1',
     });
-    expect(first.stderr).toMatch(/^dsh: not all results have arrived from pod: .*No space left/);
+    expect(first.stderr).toMatch(/^dsh: did not fetch out from pod: the local disk has only/);
 
     await sudo('laptop', 'mount -o remount,size=9m /mnt');
     const second = await run(

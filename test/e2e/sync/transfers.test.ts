@@ -77,6 +77,14 @@ describe('copying', { tags: syncTags }, () => {
     expect(result['shared'], result['stderr']).toMatch(/^(?:\.\/\.git\/objects\/pack\/\S+ ?)+$/);
   });
 
+  test('an unreadable result blocks no later command or handover', async () => {
+    const result = await measure(`$S --sh 'mkdir z; chmod 0 z; echo 1 >a'; label other cat a
+      $S chmod 700 z; label status echo $?
+      dshctl wait $(dsh -q --detach=kepler chmod 0 a)
+      label handedOver dshctl logs -f $(dsh -q --detach=kepler cat a)`);
+    expect(result, result['stderr']).toMatchObject({ other: '1', status: '0', handedOver: '1' });
+  });
+
   test('many files with their own times take few processes', async () => {
     await sudo(
       'kepler',
@@ -114,6 +122,13 @@ describe('copying', { tags: syncTags }, () => {
         removalStatus: '0',
       });
       expect(result['stderr']).toContain(`did not fetch ${name} from kepler`);
+    });
+
+    test('fetches a copy for whose basis there is no room', async () => {
+      const result =
+        await measure(`cd ~/small; head -c 3M /dev/urandom >first; $S cp -p first second
+        label status echo $?; label size wc -c <second; rm first second`);
+      expect(result, result['stderr']).toMatchObject({ status: '0', size: '3145728' });
     });
 
     test('installs results on a second one', async () => {

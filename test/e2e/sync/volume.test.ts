@@ -101,7 +101,9 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
   });
 
   test('is named each time until an older workspace has moved', async () => {
-    await check(`cd ~/app; $S true; ssh pod 'echo export XDG_DATA_HOME=/workspace >>.bashrc'`);
+    // The shell that the copying process keeps would not notice the variable at once.
+    await check(`cd ~/app; $S true; ssh pod 'echo export XDG_DATA_HOME=/workspace >>.bashrc'
+      pkill -u anna -f 'dist/syn[c]'`);
     const { stdout, stderr } = await check(`cd ~/app; label before $S pwd; $S true 2>~/notice
       eval "$(grep -oP '(?<=to move it, run ).*(?=, and)' ~/notice)" >&2; label after $S pwd`);
     expect(parseLabels(stdout)).toEqual({

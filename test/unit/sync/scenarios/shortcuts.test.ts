@@ -1,7 +1,7 @@
 /** Makes, for each way in which `dsh --sync` saves work, the change that it could miss. */
 import * as fs from 'node:fs';
 import * as fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { baseFormat } from '../../../../src/sync/state/record-format.ts';
 import { withShell } from '../../../../src/sync/node/shell-pool.ts';
 import type { ShellSession } from '../../../../src/sync/node/shell-session.ts';
@@ -88,6 +88,9 @@ describe('a shell that is kept', options, () => {
   async function start() {
     const sync = createProject();
     const peer = sync.createPeer('one');
+    // A shell must not expire, however slow the test is.
+    vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.runOnlyPendingTimers().useRealTimers());
     const prepare = () =>
       withShell(peer, 0o022, async (shell) => ({
         ...(await handleRequest(sync.buildRequest(), { peer, shell }, () => {})),
@@ -100,6 +103,12 @@ describe('a shell that is kept', options, () => {
     const { sync, prepare, first } = await start();
     expect(await sync.run('echo 1 | tee a')).toBe('1');
     expect((await prepare()).pid).toBe(first.pid);
+  });
+
+  test('creates no workspace, because the profile may have changed', async () => {
+    const { sync, prepare, first } = await start();
+    sync.shell('rm -r ~/nodes/one/.local');
+    expect((await prepare()).pid).not.toBe(first.pid);
   });
 
   test('is replaced if it has been lost', async () => {
