@@ -17,6 +17,7 @@ import { listResults, loadBase } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { findRemoteChanges } from '../../project/files/base.ts';
 import type { Entry } from '../../project/files/entry.ts';
+import { removeAbandonedStaging } from '../../project/receive/staging.ts';
 import { readLocalDigest } from '../../project/receive/target.ts';
 import { selectRecordIds } from './record-ids.ts';
 import { isStorageName, removeStorage } from './storage.ts';
@@ -83,6 +84,8 @@ async function removeSnapshot(record: HandoverRecord, forcedIds: readonly string
     await session.call('remove', directory);
   });
   await callJobService({ op: 'erase', ids: chain });
+  // No fetch can resume from what an interrupted one has left.
+  if (record.results) removeAbandonedStaging(record.results.path);
   removePart(id, 'record');
   printLines([`deleted the snapshot of ${chain.join(', ')}`]);
 }

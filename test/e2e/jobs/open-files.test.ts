@@ -60,7 +60,7 @@ db.close()`;
       await_line saved; dshctl fetch $job >&2; ssh h2 touch /tmp/die; dshctl wait $job; dshctl fetch $job >&2
       dshctl clean $job >&2; label previous cat ~/.local/state/dsh/handovers/$job/removed/model; label result cat $R/model`);
     expect(parseLabels(stdout), stderr).toEqual({ previous: 'intact', result: 'in' });
-    expect(stderr).toMatch(/has made model smaller; the previous copy is in /);
+    expect(stderr).toMatch(/has made model smaller; the previous copy is \/.*\/model$/m);
   });
 
   test('fails if a file is still being written after the job', async () => {

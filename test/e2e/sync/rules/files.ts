@@ -98,7 +98,7 @@ export const fileSet: SyncCase[] = [
     $S --sh 'head -c 2M /dev/zero >big'; label fetchStatus echo $?; label localFiles ls
     dshctl uninclude big >&2; label remoteFile $S ls big`,
     { sendStatus: '125', fetchStatus: '122', localFiles: 'main.sh', remoteFile: 'big' },
-    /project has 2MiB[^]*output has 2MiB/,
+    /project has 2MiB[^]*did not fetch big from pod: the results exceed/,
   ],
   [
     'a rename in a submodule, and of a file that is tracked although ignored',

@@ -275,7 +275,7 @@ export const concurrency: SyncCase[] = [
     `echo intact >hidden; start 'ln hidden ~/alias; exec 3>~/alias; echo part >&3' 'echo rest >&3; rm ~/alias'
     $S true; label status finish; label local cat hidden; label trash cat ~/.local/state/dsh/trash/*/hidden`,
     { status: '0', local: 'part rest', trash: 'intact' },
-    /a command has made hidden smaller; the previous copy is in /,
+    /a command has made hidden smaller; the previous copy is \/.*\/hidden$/m,
   ],
   [
     'are the only reason to keep a copy that a smaller file replaces',
