@@ -156,6 +156,7 @@ export const guides = {
   },
   sync: {
     'e2e/docs/sync': ALL,
+    'e2e/install/uutils': ['builds each edit'],
     'e2e/sync/rules': ALL,
     'e2e/sync/projects': ['stays on the node of its build', 'a detached job'],
     'e2e/sync/traffic': ALL,
