@@ -103,6 +103,7 @@ lock_workspace() {
 # Lets other transfers and dshctl clean have the workspace, while this shell waits for the next request.
 leave_workspace() {
   is_reused=yes
+  hash -r
   exec 8>&-
   cd /
 }

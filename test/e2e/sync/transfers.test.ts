@@ -145,7 +145,8 @@ describe('copying', { tags: syncTags }, () => {
 
   test("the command that fetches an ignored result uses the first one's remote shell", async () => {
     const result =
-      await measure(`dsh --sync -e 'ssh -o HostName=kepler -l anna' -H rented --sh 'mkdir build; echo 1 >build/a' 2>../advice
+      await measure(`printf '#!/bin/bash\\nexec ssh "\${@/#rented/kepler}"' >~/enter; chmod +x ~/enter
+      dsh --sync -e ~/enter -H rented --sh 'mkdir build; echo 1 >build/a' 2>../advice
       eval "$(grep -o 'dsh --sync .* true' ../advice)"; label result cat build/a`);
     expect(result['result'], result['stderr']).toBe('1');
   });
