@@ -20,8 +20,7 @@ const RULES = { out: /^out(?:\/|$)/, '*.pt': /\.pt$/ };
 const scripts = {
   write: ({ target, unused }: Operands) => `${makeRoom(target)}; echo ${unused} >${target}`,
   link: ({ target, unused }: Operands) => `${makeRoom(target)}; ln -s ./${unused} ${target}`,
-  // An empty directory that `*.pt` hides needs no decision, and would keep its new parent on the node.
-  mkdir: ({ target }: Operands) => `${makeRoom(target)}; mkdir -p ${target.replace(/\.pt$/, '')}`,
+  mkdir: ({ target }: Operands) => `${makeRoom(target)}; mkdir ${target}`,
   append: ({ file, unused }: Operands) => `echo ${unused} >>${file}`,
   touch: ({ file }: Operands) => `touch ${file}`,
   chmod: ({ file }: Operands) =>
@@ -112,11 +111,9 @@ class World extends LocalSync {
       this.#serial += 1;
       const all = listEntries(this.twin).filter(({ name }) => name !== '.gitignore');
       // Each machine has files of its own where they are left out, so only writing those is the same.
-      // An ignored directory needs no answer while it is empty, and so stays where it was made too.
-      const isUsable = ({ name, stats }: (typeof all)[number]) =>
-        this.findAnswer(name) === undefined
-          ? !stats.isDirectory()
-          : this.findAnswer(name) !== 'left out';
+      // An ignored directory stays where it is made until it has a file, which takes an answer.
+      const isUsable = ({ name }: { name: string }) =>
+        ['copied', 'included'].includes(this.findAnswer(name) ?? '');
       const entries = all.filter(({ name }) =>
         all.every((each) => !isInTree(each.name, name) || isUsable(each)),
       );
@@ -124,7 +121,9 @@ class World extends LocalSync {
       const file = pick(entries.filter(({ stats }) => stats.isFile()).map(({ name }) => name));
       const entry = pick(entries.map(({ name }) => name));
       const operands = { target: pick(NAMES)!, unused: `n${this.#serial}`, index };
-      const script = scripts[file && entry ? type : 'write']({
+      const isPossible =
+        file && entry && (type !== 'mkdir' || this.findAnswer(operands.target) !== undefined);
+      const script = scripts[isPossible ? type : 'write']({
         ...operands,
         file: file!,
         entry: entry!,
