@@ -19,8 +19,36 @@ const fixtures = readdirSync(directory).flatMap((release) =>
 /** The fixtures that change their shape. The tests of `sync` and `handover` cover them. */
 const converted = ['0b923713/workspace', '0b923713/handover'];
 
-/** The members that a migration adds to each kind. */
-const added: Record<string, object> = { project: { grants: [] } };
+// oxlint-disable-next-line typescript/no-explicit-any -- the fixtures have many shapes
+type Stored = Record<string, any>;
+
+/** What the migration of each kind makes of the formats before those of 0.5.0. */
+const migrated: Record<string, (stored: Stored) => Stored> = {
+  conflict: ({ root, ...rest }) => ({ ...rest, projectId: root }),
+  // The project's decisions say what a later job of the chain includes.
+  handover: ({ includedPaths: _, ...rest }) => ({ ...rest, projectId: rest['root'] }),
+  project: ({ root, includes, droppedNames, conflicts, lateEdits, grants = [] }) => ({
+    id: root,
+    root,
+    isClaimed: false,
+    decisions: {
+      included: includes.map(({ name }: Stored) => ({ name })),
+      leftOut: droppedNames.map((name: string) => ({ name })),
+      leftOutRules: [],
+      grants,
+    },
+    conflicts,
+    buildHosts: [],
+    unfetched: [],
+    untouchedEdits: lateEdits,
+  }),
+  // The project's record has the includes too, and the other members only prevented repeated notices.
+  workspace({ reportedSeconds, ...rest }) {
+    const dropped = ['includes', 'announcedIncludes', 'everIncludedNames', 'reportedPaths'];
+    const kept = Object.entries(rest).filter(([name]) => !dropped.includes(name));
+    return { ...Object.fromEntries(kept), searchedSeconds: reportedSeconds };
+  },
+};
 
 test('every kind of record is listed', () => {
   const args = ['-rhoE', '= defineRecordFormat[<(]', `${projectDirectory}/src`];
@@ -30,12 +58,13 @@ test('every kind of record is listed', () => {
 
 test.each(fixtures.filter(({ release, kind }) => !converted.includes(`${release}/${kind}`)))(
   'the $kind of $release opens whole, and is written in the current format',
-  ({ kind, path, stored }) => {
+  ({ kind, path, stored, format: storedFormat }) => {
     const { read, write, format } = recordFormats[kind]!;
     const copy = `${createTemporaryDirectory()}/record`;
     copyFileSync(path, copy);
     write(copy, read(copy)!);
-    expect(JSON.parse(readFileSync(copy, 'utf8'))).toEqual({ ...added[kind], ...stored, format });
+    const expected = storedFormat === format ? stored : (migrated[kind]?.(stored) ?? stored);
+    expect(JSON.parse(readFileSync(copy, 'utf8'))).toEqual({ ...expected, format });
   },
 );
 

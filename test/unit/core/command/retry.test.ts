@@ -148,8 +148,8 @@ describe('a local rerun', () => {
       [recipe, running, ended({ type: 'signaled', signal: 11 })],
       'stopping | fence 1000',
     ],
-    ['follows no other status', [recipe, running, exited(4)], 'stopping | close-files'],
-    ['is only for recipes', [running, exited(132)], 'stopping | close-files'],
+    ['follows no other status', [recipe, running, exited(4)], 'stopping | close-files false'],
+    ['is only for recipes', [running, exited(132)], 'stopping | close-files false'],
     [
       'is not repeated',
       [refusedRecipe, rolledBack, { ...prepared, forwardsFiles: false }, exited(132)],

@@ -14,7 +14,11 @@ testScripts([
     [admitted, runOn('h2', false), exited(0)],
     SUCCESS,
   ],
-  ['with forwarding, the files are closed first', [running, exited(0)], 'stopping | close-files'],
+  [
+    'with forwarding, the files are closed first',
+    [running, exited(0)],
+    'stopping | close-files true',
+  ],
   ['then the outcome is reported', [running, exited(0), closed], SUCCESS],
   ['a lost write turns status 0 into 1', [running, lostWrite, exited(0), closed], FAILURE],
   ['even while the files are being closed', [running, exited(0), lostWrite, closed], FAILURE],
@@ -48,7 +52,7 @@ testScripts([
   ],
   ['a killed command is fenced', [running, killed], 'stopping | fence 1000'],
   ['so is one that timed out', [running, ended({ type: 'timed-out' })], 'stopping | fence 1000'],
-  ['then its files are closed', [running, killed, fenced()], 'stopping | close-files'],
+  ['then its files are closed', [running, killed, fenced()], 'stopping | close-files false'],
   [
     'an incomplete fence is reported',
     [running, killed, fenced({ isComplete: false })],

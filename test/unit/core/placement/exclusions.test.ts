@@ -36,7 +36,7 @@ test.each<[string, Partial<ExclusionRequest>, string[] | undefined, ExclusionChe
     'a path gets a hint with --sync',
     { only: ['pod'], excludeOptions: ['data'], files: 'sync' },
     undefined,
-    { refusal: expect.stringMatching(/data is no host of -H.* make git ignore it/) },
+    { refusal: expect.stringMatching(/data is no host of -H.* run dshctl uninclude PATH/) },
   ],
   [
     'a typo in the variable gets a notice',
