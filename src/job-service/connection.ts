@@ -21,7 +21,7 @@ import { checkCaller, exitIfUnableToStartJobs, inheritSessionVariables } from '.
 import { logIfServiceBug } from './error-log.ts';
 import { followJob, listActiveCopies, pollNodes } from './follow.ts';
 import { queryJobs, waitForJobs } from './queries.ts';
-import { eraseEnvironments } from './retention.ts';
+import { deleteJob, eraseEnvironments } from './retention.ts';
 import { type Service, waitForCycle } from './service-state.ts';
 import { submitJob } from './submit.ts';
 import { changeTasks } from './supervision.ts';
@@ -101,6 +101,9 @@ async function handleRequest(
       return undefined;
     case 'erase':
       eraseEnvironments(service.store, request.ids);
+      return undefined;
+    case 'delete':
+      deleteJob(service.store, request.id);
       return undefined;
     case 'wait':
       return waitForJobs(service, client, request);

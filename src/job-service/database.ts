@@ -1,5 +1,6 @@
 /** Opens the job database, migrates its schema, and reserves the space that a full disk would deny. */
-import { existsSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, globSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { orUndefined } from '../core/result.ts';
 
@@ -34,6 +35,7 @@ export const migrations = [
  */
 const RESERVE_BYTES = 4 * 1024 * 1024;
 const PAGE_BYTES = 4096;
+const STICKY_BIT = 0o1000;
 const ERASURE_SUFFIX = '-erase';
 
 /**
@@ -56,7 +58,17 @@ export function openJobDatabase(path: string): DatabaseSync {
       database.exec(`${migrations[next]}; PRAGMA user_version = ${next + 1}`),
     );
   }
+  protectFromCleaners(path);
   return database;
+}
+
+/** Sets the sticky bit, for which systemd-tmpfiles spares a file. New logs get it when they are created. */
+function protectFromCleaners(path: string): void {
+  const isProtected = (statSync(path).mode & STICKY_BIT) !== 0;
+  const logs = isProtected ? [] : globSync('logs/*/*', { cwd: dirname(path) });
+  for (const each of [...logs.map((name) => join(dirname(path), name)), `${path}-wal`, path]) {
+    orUndefined(() => chmodSync(each, STICKY_BIT | 0o600));
+  }
 }
 
 /** Calls `write` in a transaction, which is durable when this function returns. */

@@ -1,7 +1,6 @@
 /** Completes a job's stored launch for one attempt. */
 import { existsSync } from 'node:fs';
 import { formatAttemptName, formatTaskId, type Job, type JobTask } from '../core/detached/job.ts';
-import { parseSizeBytes } from '../core/text/quantity.ts';
 import { findVariable, NICE_OFFSET } from '../core/wire/command.ts';
 import type { JobResponse } from '../core/wire/job-frames.ts';
 import type { Launch } from '../core/wire/job-service.ts';
@@ -25,7 +24,6 @@ export function buildLaunch(service: Service, { job, task }: JobTask): JobRespon
     id: formatTaskId({ job, task }),
     ageMs: Math.max(0, Date.now() - job.submittedMs),
     logSegment: listLogSegments(task.number).at(-1),
-    logLimitBytes: getLogLimit(launch),
     hasChannel: launch.script !== undefined,
     isNodeGranted: task.grant !== undefined && job.constraints.only.length === 0,
     umask: launch.umask,
@@ -81,11 +79,6 @@ function renewCredentials({ credentials }: Service, entries: readonly string[]):
 export function readClusterEnvironment(service: Service, job: Job): NodeJS.ProcessEnv {
   const { environment = [] } = job.source ?? service.store.readLaunch(job);
   return fromEnvironmentEntries(renewCredentials(service, environment));
-}
-
-/** Returns the size limit of each task's log in bytes, or undefined if DSH_LOG_LIMIT is invalid. */
-export function getLogLimit(launch: Launch): number | undefined {
-  return parseSizeBytes(getVariable(launch, 'DSH_LOG_LIMIT') || '1G');
 }
 
 /** Returns one of a job's environment variables, or an empty string. */

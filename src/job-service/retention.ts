@@ -1,46 +1,68 @@
-/** Deletes old jobs and logs, so that they do not fill the disk, and environments, which may hold secrets. */
+/** Erases the environments of old jobs, which may hold secrets. Only the user deletes a log. */
+import { writeFileSync } from 'node:fs';
+import * as v from 'valibot';
 import { parseDependency } from '../core/detached/dependencies.ts';
-import { findTasks, isTaskFinished, type Job, listTasks } from '../core/detached/job.ts';
+import { findTasks, formatId, isTaskFinished, type Job, listTasks } from '../core/detached/job.ts';
 import { getLogDirectory } from '../clients/jobs/job-log.ts';
+import { privatePaths } from '../installation/private-directory.ts';
+import { readCache } from '../os/read-files.ts';
 import { removeTree } from '../os/write-files.ts';
 import type { JobStore } from './store.ts';
 
 const RETENTION_MS = 30 * 86_400_000;
-const LOG_BYTES_MAX = 4 * 2 ** 30;
+
 /**
- * The size above which a log is evicted first. A few verbose jobs must not displace the many short
- * logs that hold results.
+ * Erases the environments of the jobs that finished 30 days ago, and deletes those of them that have
+ * neither a log nor dependents.
  */
-const LARGE_LOG_BYTES = 2 ** 20;
-
-/** Deletes the jobs that finished 30 days ago and have no dependents, and the logs that exceed the limit. */
 export function removeExpired(store: JobStore, nowMs: number): void {
+  const cutoffMs = nowMs - RETENTION_MS;
+  // Jobs with logs accumulate, so each call examines only those that have expired since the last.
+  const path = `${privatePaths.jobs()}/expired`;
   store.commit();
-  removeExcessLogs(store);
-  removeOldJobs(store, nowMs - RETENTION_MS);
-  store.evictFinished();
-  store.eraseDeleted();
-}
-
-function removeExcessLogs(store: JobStore): void {
-  for (const number of store.listLogsBeyond(LOG_BYTES_MAX, LARGE_LOG_BYTES)) {
-    const { job, task } = findTasks(String(number), store.find)[0]!;
-    removeLog(number);
-    store.update(job, { ...task, logBytes: 0, isLogIncomplete: true });
+  const expired = store.listFinishedBetween(readCache(v.number(), path) ?? 0, cutoffMs);
+  if (expired.length > 0) {
+    const needed = listPrerequisites(store);
+    const isKept = (job: Job): boolean =>
+      needed.has(job) || job.tasks.some(({ logBytes = 0 }) => logBytes > 0);
+    eraseEnvironments(store, expired.filter(isKept).map(formatId));
+    removeJobs(
+      store,
+      expired.filter((job) => !isKept(job)),
+    );
+    writeFileSync(path, String(cutoffMs));
   }
-}
-
-function removeOldJobs(store: JobStore, cutoffMs: number): void {
-  const conditions = store
-    .listUnfinished()
-    .flatMap(({ dependency }) => parseDependency(dependency)!);
-  const needed = new Set(conditions.map(({ jobId }) => store.find(Number(jobId.split('_')[0]))));
-  const expired = store.listFinishedBefore(cutoffMs).filter((job) => !needed.has(job));
-  removeJobs(store, expired);
 
   for (const job of store.copies.values()) {
     if (job.copiedMs! < cutoffMs) store.removeCopy(job);
   }
+  store.evictFinished();
+  store.eraseDeleted();
+}
+
+/** Returns the jobs for which an unfinished one waits. */
+function listPrerequisites(store: JobStore): Set<Job | undefined> {
+  const conditions = store
+    .listUnfinished()
+    .flatMap(({ dependency }) => parseDependency(dependency)!);
+  return new Set(conditions.map(({ jobId }) => store.find(Number(jobId.split('_')[0]))));
+}
+
+/**
+ * Deletes a job and its logs at the user's request.
+ *
+ * @throws If it does not exist, or is still needed.
+ */
+export function deleteJob(store: JobStore, id: string): void {
+  const job = store.find(Number(id));
+  if (!job) throw new Error(`you have no detached job ${id}`);
+  if (job.id !== Number(id)) throw new Error(`job ${id} is a task of the array ${job.id}`);
+  if (!job.tasks.every(isTaskFinished)) {
+    throw new Error(`job ${id} has not finished; wait for it or cancel it first`);
+  }
+  if (listPrerequisites(store).has(job)) throw new Error(`another job still waits for job ${id}`);
+  removeJobs(store, [job]);
+  store.eraseDeleted();
 }
 
 /** Deletes jobs and their logs. */

@@ -80,24 +80,12 @@ export class JobStore {
     ];
   }
 
-  /** Returns the jobs whose tasks had all finished by a time. */
-  listFinishedBefore(ms: number): Job[] {
-    const jobs = this.#selectJobs('SELECT DISTINCT job FROM tasks WHERE finished_ms < ?', ms);
-    return jobs.filter(({ tasks }) => tasks.every(({ finishedMs = ms }) => finishedMs < ms));
-  }
-
-  /**
-   * Returns the numbers of the finished tasks whose logs to evict, so that about `totalBytes` remain.
-   * Logs above `largeBytes` go first, except for the newest of them. In each class, the oldest go first.
-   */
-  listLogsBeyond(totalBytes: number, largeBytes: number): number[] {
-    const logs = 'FROM tasks WHERE log_bytes > 0 AND finished_ms IS NOT NULL';
-    const newestFirst = 'finished_ms DESC, number DESC';
-    const ranked = `SELECT number,
-      sum(log_bytes) OVER (ORDER BY log_bytes > ?, ${newestFirst}) - log_bytes AS ahead ${logs}`;
-    const spared = `SELECT number ${logs} AND log_bytes > ? ORDER BY ${newestFirst} LIMIT 1`;
-    const sql = `SELECT number FROM (${ranked}) WHERE ahead >= ? AND number NOT IN (${spared})`;
-    return this.#select(sql, largeBytes, totalBytes, largeBytes);
+  /** Returns the jobs whose last task has finished in a period. */
+  listFinishedBetween(startMs: number, endMs: number): Job[] {
+    const sql = 'SELECT DISTINCT job FROM tasks WHERE finished_ms >= ? AND finished_ms < ?';
+    return this.#selectJobs(sql, startMs, endMs).filter(({ tasks }) =>
+      tasks.every(({ finishedMs = endMs }) => finishedMs < endMs),
+    );
   }
 
   readLaunch({ id }: Job): Launch {

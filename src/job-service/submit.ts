@@ -8,7 +8,7 @@ import { notStarted } from '../core/detached/transitions.ts';
 import type { AttemptResult, JobServiceRequest } from '../core/wire/job-service.ts';
 import { isCredential } from '../os/processes/process-attributes.ts';
 import { findDiskProblem } from './dispatch.ts';
-import { getLogLimit, getVariable } from './launch.ts';
+import { getVariable } from './launch.ts';
 import { removeJobs } from './retention.ts';
 import { sandbox } from './sandbox.ts';
 import { type Service, waitForCycle } from './service-state.ts';
@@ -97,7 +97,7 @@ function createJob(id: number, key: string, { submission, launch }: NewJob): Job
 
 function validateJob(
   service: Service,
-  { submission: { array, dependency }, launch }: NewJob,
+  { submission: { array, dependency } }: NewJob,
 ): void {
   if (array !== undefined && !parseArray(array)) {
     throw new Error(`--array ${array}: expected ${ARRAY_SYNTAX}`);
@@ -114,9 +114,6 @@ function validateJob(
   );
   if (missing) throw new Error(`dependency ${dependency}: no such job ${missing.jobId}`);
 
-  if (!getLogLimit(launch)) {
-    throw new Error('DSH_LOG_LIMIT: expected a size such as 100M, and at least 1M');
-  }
   const problem = findDiskProblem(service);
   if (problem) throw new Error(`${problem}; free some space`);
 }

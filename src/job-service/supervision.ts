@@ -68,7 +68,7 @@ export async function handleReport(
   const hasClient = report.clientPid !== 0;
   const current = { job: found.job, task: applyReport(adopted, report) };
   if (report.result) {
-    finish(service, current, report.result);
+    finish(service, current, judgeResult(found.job, report.result, report.isLogIncomplete));
   } else if (JSON.stringify(current.task) !== JSON.stringify(found.task)) {
     service.store.update(current.job, current.task);
   } else if (hasClient) {
@@ -81,6 +81,13 @@ export async function handleReport(
   if (!report.result) return buildLaunch(service, current);
   const nextTask = await waitForNextTask(report.supervisorPid);
   return nextTask === NO_NEXT_TASK ? {} : { nextTask: String(nextTask) };
+}
+
+/** Fails an attempt whose output was lost. That of a batch job goes to a file of its own. */
+function judgeResult({ batch }: Job, result: AttemptResult, isLogIncomplete: boolean): AttemptResult {
+  if (result.status !== 0 || !isLogIncomplete || batch) return result;
+  const message = `the job has succeeded, but some of its output did not fit on the disk of ${process.cwd()}`;
+  return { ...result, status: exitStatuses.incoherent, message };
 }
 
 function adoptSupervisor({ dispatches }: Service, task: Task, pid: number): Task | undefined {
@@ -268,5 +275,8 @@ function refuseErased({ store }: Service, tasks: readonly JobTask[]): void {
   const erased = [...new Set(tasks.map(({ job }) => job))].find(
     (job) => store.readLaunch(job).isErased,
   );
-  if (erased) throw new Error(`job ${erased.id}: it has been cleaned; submit it again`);
+  if (!erased) return;
+  throw new Error(
+    `job ${erased.id}: its environment has been cleaned, or has expired after 30 days; submit it again`,
+  );
 }

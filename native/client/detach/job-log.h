@@ -1,6 +1,6 @@
 /*
- * Writes a job's log as the numbered segments logs/TASK/0, 1, 2 and so on. Only the first segment and the last
- * three are retained. src/clients/jobs/job-log.ts reads them.
+ * Appends to a job's log, which is the file logs/TASK/SEGMENT. Only the log of an earlier dsh has another
+ * segment than 0. src/clients/jobs/job-log.ts reads them.
  */
 #ifndef DSH_JOB_LOG_H
 #define DSH_JOB_LOG_H
@@ -14,15 +14,14 @@ struct job_log {
 	/* The user's job directory, and the task's number. */
 	int directory;
 	const char *task;
-	uint64_t limit_bytes;
-	/* The number of the current segment, and its descriptor or -1. */
+	/* The number of the last segment, and its descriptor or -1. */
 	uint64_t segment;
 	int file;
 	/* True if output was lost, as on a full disk. */
 	bool is_incomplete;
 };
 
-/* Appends to the log. After an error, later output is still written if possible. */
+/* Appends to the log, unless the disk is nearly full. After an error, later output is still written if possible. */
 void job_log_append(struct job_log *log, const char *text, size_t length);
 
 #endif

@@ -207,7 +207,6 @@ const struct options *supervise_job(const char *task, struct progress **progress
 	if (launch.status != 0)
 		_exit(0);
 	job_log.segment = launch.log_segment;
-	job_log.limit_bytes = launch.log_limit_bytes;
 	while ((client = fork()) < 0)
 		sleep(1);
 	if (client == 0) {

@@ -28,6 +28,7 @@ interface Responses {
   follow: null;
   unfollow: null;
   erase: null;
+  delete: null;
   output: null;
   describe: { readonly job: Job; readonly script: string };
 }

@@ -7,7 +7,7 @@ export function getLogDirectory(taskNumber: number): string {
   return `${privatePaths.jobs()}/logs/${taskNumber}`;
 }
 
-/** Returns the numbers of the retained segments, in order. */
+/** Returns the numbers of the segments, in order. Those that dsh 0.4.0 has rotated away are missing. */
 export function listLogSegments(taskNumber: number): number[] {
   return listNumericNames(getLogDirectory(taskNumber))
     .map(Number)

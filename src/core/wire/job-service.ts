@@ -163,6 +163,8 @@ export const requestSchema = v.variant('op', [
   v.object({ op: v.literal('unfollow'), nodes: v.array(v.string()) }),
   /** Erases the environments of these jobs and followed jobs from the disk. */
   v.object({ op: v.literal('erase'), ids }),
+  /** Deletes a finished job and its logs. */
+  v.object({ op: v.literal('delete'), id: v.string() }),
   /** Responds as `list` does, but only when all selected tasks have started or finished. */
   v.object({ op: v.literal('wait'), ids, until: v.picklist(['started', 'finished']) }),
   /**

@@ -53,12 +53,13 @@ function defineFetch(program: Command): void {
 function defineClean(program: Command): void {
   program
     .command('clean')
-    .summary('delete the snapshots of handed-over jobs, a workspace, or storage')
+    .summary('delete snapshots, the log of a job, a workspace, or storage')
     .description(
       'Delete the snapshots of finished jobs whose results all have an unchanged local copy, and erase their stored environments. Jobs that are chained with --after share a snapshot, which stays until all of them can be cleaned. ' +
+        'A finished job that was not handed over is deleted with its log, only if you name it. ' +
         'The workspace of dsh --sync for a project DIR, or the storage of dsh --node-dir DIR, is deleted only if you name it as HOST:DIR, and no command is using it. Without arguments, their names are listed.',
     )
-    .argument('[JOB...]', 'job name, ID such as kepler:41, or HOST:DIR (default: all jobs)')
+    .argument('[JOB...]', 'job name, ID such as kepler:41, or HOST:DIR (default: all snapshots)')
     .option(
       '--force',
       'also delete unfetched results and commits, the files that only a workspace has, and the fetched files that a handed-over job has removed or shrunk',

@@ -93,8 +93,8 @@ export function defineLogs(program: Command): void {
     .summary('print the output of detached jobs')
     .description(
       'Print the combined standard output and standard error of jobs started with dsh --detach. ' +
-        'For a batch job, print its output file. Logs are retained for 30 days, and up to 4 GiB in total; beyond that, old logs above 1 MiB are deleted first. ' +
-        'A log that exceeds 1 GiB keeps its beginning and its end.',
+        'For a batch job, print its output file. A log stays until you delete its job with dshctl clean. ' +
+        'If the node of a handed-over job is gone, print the copy that dshctl fetch has made.',
     )
     .argument('[JOB...]', `${DETACHED_JOB_HELP} (default: your latest job)`)
     .option(

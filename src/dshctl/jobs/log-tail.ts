@@ -1,4 +1,4 @@
-/** Finds the last lines of a task's log, without reading the rest. A log may have a gigabyte. */
+/** Finds the last lines of a task's log, without reading the rest. A log may have gigabytes. */
 import { readSync, statSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { openFile } from '../../os/open-file.ts';

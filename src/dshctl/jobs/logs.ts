@@ -90,9 +90,7 @@ async function printLog(initial: JobTask, position: Position, shouldFollow: bool
 
   if (position.label && position.isInLine) printBytes('\n', position);
   if (current.task.isLogIncomplete) {
-    printDiagnostic(
-      `${position.id}: the log is incomplete, because the disk was full or newer logs needed the space`,
-    );
+    printDiagnostic(`${position.id}: the log is incomplete, because the disk was full`);
   }
   return current;
 }
@@ -107,7 +105,7 @@ function printNewOutput({ task: { number, outputPath } }: JobTask, position: Pos
     const segmentBytes = position.offsets.get(`${directory}/0`) ?? 0;
     const omittedBytes = (segment - position.segment - 1) * segmentBytes;
     if (omittedBytes > 0) {
-      const notice = `${formatSize(omittedBytes)} of output omitted; see DSH_LOG_LIMIT in dsh(1)`;
+      const notice = `${formatSize(omittedBytes)} of output omitted`;
       printBytes(`\ndsh: ${notice}\n`, position);
     }
 

@@ -1,4 +1,4 @@
-/** Implements `dshctl clean`, which is the only way in which a snapshot or storage is deleted. */
+/** Implements `dshctl clean`, which is the only way in which a snapshot, a log or storage is deleted. */
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic, printLines, reportError } from '../../cli/output.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
@@ -19,6 +19,7 @@ import { findRemoteChanges } from '../../project/files/base.ts';
 import type { Entry } from '../../project/files/entry.ts';
 import { removeAbandonedStaging } from '../../project/receive/staging.ts';
 import { readLocalDigest } from '../../project/receive/target.ts';
+import { parseJobId, withoutTaskSuffix } from '../jobs/job-id.ts';
 import { selectRecordIds } from './record-ids.ts';
 import { isStorageName, removeStorage } from './storage.ts';
 
@@ -31,12 +32,23 @@ export async function clean(args: readonly string[], { force = false }): Promise
   for (const name of new Set(names.map(findFirstJob))) {
     try {
       if (isStorageName(name)) await removeStorage(name, force);
+      else if (isLocalJob(name)) await deleteLocalJob(name);
       else await cleanChain(name, force ? names : []);
     } catch (error) {
       status = reportError(error);
     }
   }
   return status;
+}
+
+function isLocalJob(id: string): boolean {
+  return parseJobId(id)?.node === undefined;
+}
+
+async function deleteLocalJob(id: string): Promise<void> {
+  if (withoutTaskSuffix(id) !== id) throw new Error(`${id} is a task; name its whole array`);
+  await callJobService({ op: 'delete', id });
+  printLines([`deleted job ${id} and its log`]);
 }
 
 /**

@@ -173,24 +173,24 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     const store = `${STORE}-small`;
     const onH3 = (text: string) => sh(`export DSH_JOB_STORE=small; ${text}`, 'h3');
     await onH3(
-      `mkdir ${store}; mount -t tmpfs -o size=32m,mode=700 none ${store}; echo >${store}/other`,
+      `mkdir ${store}; mount -t tmpfs -o size=32m,mode=700 none ${store}`,
     );
-    // The script briefly frees some space. The glob hides the path from dsh, which would otherwise
-    // require h3 to share that directory.
-    const script = `yes | head -c 40M; rm /var/tmp/dsh-?/jobs-small/other; yes | head -c 100000; exit 5`;
-    expect((await onH3(`dshctl wait $(dsh --detach -H h3 sh -c '${script}')`)).status).toBe(5);
+    const submit = (script: string) => onH3(`dshctl wait $(dsh --detach -H h3 sh -c '${script}')`);
+    expect((await submit('yes | head -c 40M')).status).toBe(122);
     const { stdout, stderr } = await onH3('dshctl logs 1 | wc -c');
-    expect(stderr).toMatch(/^dshctl: 1: the log is incomplete, because the disk was full.*\n$/);
-    expect(Number(stdout)).toBeGreaterThan(2 ** 24);
-    expect(Number(stdout)).toBeLessThan(2 ** 25);
+    expect(stderr).toMatch(/^dshctl: 1: the log is incomplete, because the disk was full\n$/);
+    expect(Number(stdout)).toBeGreaterThan(2 ** 20);
+    // The disk still has room for other jobs, and for their short logs.
+    expect((await submit('echo short')).status).toBe(0);
+    expect((await submit('yes | head -c 40M; exit 5')).status).toBe(5);
     await onH3(`umount -l ${store}`);
   });
 
-  test('keeps the beginning and the end of a log that exceeds DSH_LOG_LIMIT', async () => {
-    const { stdout } = await sh(
-      'job=$(DSH_LOG_LIMIT=1M dsh --detach seq 300000); dshctl wait $job; dshctl logs $job | sed -n "1p; /dsh/p; \\$p"',
-    );
-    expect(stdout).toMatch(/^1\ndsh: 1MiB of output omitted.*\n300000\n$/);
+  test('keeps a log from cleaners, until the user deletes it', async () => {
+    const { stdout } = await sh(`job=$(dsh --detach seq 3); dshctl wait $job
+      find ${STORE}/jobs.db ${STORE}/logs/$job -type f -perm -1000 | wc -l
+      dshctl clean >&2; dshctl logs $job | xargs; dshctl clean $job >&2; dshctl logs $job; ls ${STORE}/logs/$job`);
+    expect(stdout).toBe('2\n1 2 3\n');
   });
 
   test('starts a job with --after only when its dependency succeeds, even in a rerun', async () => {

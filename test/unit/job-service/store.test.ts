@@ -85,41 +85,23 @@ test('after a crash, has exactly the committed changes, and reuses no ID', () =>
   expect(recovered.getNextId()).toBe(5);
 });
 
-test('retains the newest 4 GiB of logs, and jobs for 30 days or while others depend on them', () => {
+test('after 30 days, keeps only the jobs with logs or dependents, and no environment', () => {
   vi.spyOn(privatePaths, 'jobs').mockReturnValue(directory);
   const store = openStore('retention');
-  const ids = [1, 2, 3, 4, 5];
+  const ids = [1, 2, 3, 4];
   for (const job of ids.map((id) => createJob(id, ['succeeded']))) {
-    store.add({ ...job, tasks: [{ ...job.tasks[0]!, logBytes: 2 ** 31 }] }, launch);
-    mkdirSync(getLogDirectory(job.id), { recursive: true });
+    const logBytes = job.id === 1 ? 2 ** 40 : 0;
+    store.add({ ...job, tasks: [{ ...job.tasks[0]!, logBytes }] }, launch);
   }
-  store.add(createJob(6, ['pending'], { dependency: 'afterok:2' }), launch);
-  removeExpired(store, 30 * 86_400_000 + 3);
-  expect(ids.filter((id) => store.find(id))).toEqual([2, 3, 4, 5]);
-  expect(ids.filter((id) => existsSync(getLogDirectory(id)))).toEqual([4, 5]);
-  expect(store.find(3)!.tasks[0]!.isLogIncomplete).toBe(true);
-});
+  mkdirSync(getLogDirectory(1), { recursive: true });
+  store.add(createJob(5, ['pending'], { dependency: 'afterok:2' }), launch);
+  const listErased = () => ids.map((id) => store.find(id) && !!store.readLaunch(store.find(id)!).isErased);
 
-test.for([
-  ['large ones, oldest first', [14, 2 ** 31, 2 ** 31, 2 ** 20, 2 ** 31], [2]],
-  ['any but the newest large one', [2 ** 21, 2 ** 33, 14], [1]],
-  ['small ones last', [2 ** 21, ...Array<number>(4098).fill(2 ** 20)], [2, 3]],
-] as const)('evicts logs: %s', ([name, sizes, evicted]) => {
-  const store = openStore(name);
-  const job = createJob(
-    1,
-    sizes.map(() => 'succeeded'),
-  );
-  const tasks = job.tasks.map((task, index) => ({
-    ...task,
-    finishedMs: index + 1,
-    logBytes: sizes[index]!,
-  }));
-  store.add({ ...job, tasks }, launch);
-  const numbers = store.listLogsBeyond(2 ** 32, 2 ** 20);
-  expect(tasks.flatMap(({ number }, index) => (numbers.includes(number) ? index + 1 : []))).toEqual(
-    evicted,
-  );
+  removeExpired(store, 30 * 86_400_000 + 4);
+  expect(listErased()).toEqual([true, true, undefined, false]);
+  removeExpired(store, 3000 * 86_400_000);
+  expect(listErased()).toEqual([true, true, undefined, undefined]);
+  expect(existsSync(getLogDirectory(1))).toBe(true);
 });
 
 test('erases the environment of a deleted job, wherever SQLite has moved it', {

@@ -19,10 +19,10 @@ export default function defineTests(lab: GpuLab): void {
     expect(await lab.check('dshctl logs -f')).toBe('later');
   });
 
-  test('logs -n -f starts near the end of a rotated log, and transfers only that', async () => {
+  test('logs -n -f starts near the end of a long log, and transfers only that', async () => {
     const script =
       'seq 2000000; touch ~/printed; until rm ~/more; do sleep 0.1; done 2>&-; echo end';
-    await lab.check(`DSH_LOG_LIMIT=4M dsh -q --detach=h2 --name long --sh '${script}'`);
+    await lab.check(`dsh -q --detach=h2 --name long --sh '${script}'`);
     await expect.poll(() => lab.check('dshctl logs -n 1 long'), patience).toBe('2000000');
     const countBytes = async () =>
       Number(await lab.check('cat /sys/class/net/eth0/statistics/rx_bytes'));
