@@ -2,7 +2,7 @@
 import { connectDaemon } from '../clients/daemon/control-client.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { readUser } from '../os/user.ts';
-import { withoutTaskSuffix } from './jobs/job-id.ts';
+import { withoutTaskSuffix } from '../core/detached/job-id.ts';
 
 /**
  * The time limit for listing candidates. A user is waiting at the prompt, so a stalled daemon must

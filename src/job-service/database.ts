@@ -1,5 +1,13 @@
 /** Opens the job database, migrates its schema, and reserves the space that a full disk would deny. */
-import { chmodSync, existsSync, globSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  globSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { orUndefined } from '../core/result.ts';

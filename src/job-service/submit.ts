@@ -95,10 +95,7 @@ function createJob(id: number, key: string, { submission, launch }: NewJob): Job
   };
 }
 
-function validateJob(
-  service: Service,
-  { submission: { array, dependency } }: NewJob,
-): void {
+function validateJob(service: Service, { submission: { array, dependency } }: NewJob): void {
   if (array !== undefined && !parseArray(array)) {
     throw new Error(`--array ${array}: expected ${ARRAY_SYNTAX}`);
   }

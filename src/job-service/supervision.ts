@@ -84,7 +84,11 @@ export async function handleReport(
 }
 
 /** Fails an attempt whose output was lost. That of a batch job goes to a file of its own. */
-function judgeResult({ batch }: Job, result: AttemptResult, isLogIncomplete: boolean): AttemptResult {
+function judgeResult(
+  { batch }: Job,
+  result: AttemptResult,
+  isLogIncomplete: boolean,
+): AttemptResult {
   if (result.status !== 0 || !isLogIncomplete || batch) return result;
   const message = `the job has succeeded, but some of its output did not fit on the disk of ${process.cwd()}`;
   return { ...result, status: exitStatuses.incoherent, message };

@@ -1,6 +1,7 @@
 /** Validates the request of `dsh --detach`, and converts it for the job service. */
 import { hostname } from 'node:os';
 import { toAfterQuery, toDependency } from '../../core/detached/after-option.ts';
+import { parseJobId } from '../../core/detached/job-id.ts';
 import type { Job } from '../../core/detached/job.ts';
 import { checkDetachable } from '../../core/locality/descriptors.ts';
 import { exitStatuses } from '../../core/outcome.ts';
@@ -18,6 +19,11 @@ import { connectOrStartDaemon } from '../daemon/repairs.ts';
 export function validateRequest(request: Request): void {
   const refusal = checkDetachable(request);
   if (refusal) throw new Error(refusal);
+
+  const { jobName } = request;
+  if (jobName !== undefined && parseJobId(jobName)) {
+    throw new Error(`--name ${jobName}: that has the form of a job ID; use a name such as run-1`);
+  }
 
   // A script passes an empty ID if an earlier submission has failed.
   if (request.after.some((list) => list.split(',').includes(''))) {

@@ -2,28 +2,12 @@
  * Identifies the _submitters_ of a job to the job service: the process that has submitted or rerun it,
  * and all ancestors of that process. `dshctl wait --all` counts a finished job for each of them.
  */
-import { countCallingShells } from '../../core/detached/calling-shell.ts';
 import { readBootId } from '../../os/boot-id.ts';
-import {
-  listLineage,
-  type ProcessStatus,
-  readProcess,
-  readProcessFile,
-} from '../../os/processes/process-tree.ts';
+import { listLineage, type ProcessStatus, readProcess } from '../../os/processes/process-tree.ts';
 
 /** Returns the keys of a process and its ancestors. No other process has the same key, even after a reboot. */
 export function listSubmitters(pid = process.pid): string[] {
   return readLineage(pid).map(formatKey);
-}
-
-/** Returns the keys of the processes that may be the calling shell or script, nearest first. */
-export function listCallingShells(): string[] {
-  const lineage = readLineage(process.pid);
-  const ancestors = lineage.map(({ pid, isFork }) => ({
-    argv: (readProcessFile(pid, 'cmdline') ?? '').split('\0').slice(0, -1),
-    isSubshell: isFork,
-  }));
-  return lineage.slice(0, countCallingShells(ancestors, process.argv.slice(2))).map(formatKey);
 }
 
 /** Returns the keys of this process, and of its ancestors in the same session, such as a terminal's shell. */

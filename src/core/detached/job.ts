@@ -182,3 +182,16 @@ export function findTasks(id: string, findJob: JobFinder): JobTask[] {
     )
     .map((task) => ({ job, task }));
 }
+
+/** The states in the order in which a task's state decides that of its whole job. */
+const STATES_BY_PRECEDENCE = ['running', 'pending', 'failed', 'canceled'] as const;
+
+/** Returns the task whose state is that of its whole job, which has succeeded only if all tasks have. */
+export function findDecidingTask<Each extends { readonly state: string }>(
+  tasks: readonly Each[],
+): Each | undefined {
+  const candidates = STATES_BY_PRECEDENCE.map((state) =>
+    tasks.find((each) => each.state === state),
+  );
+  return candidates.find(Boolean) ?? tasks[0];
+}

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from '@commander-js/extra-
 import { formatExamples } from '../../cli/program.ts';
 import { durationMs, integer } from '../../cli/option-values.ts';
 import { parseSignal } from '../../os/processes/signals.ts';
-import type { JobId } from '../jobs/job-id.ts';
+import type { JobId } from '../../core/detached/job-id.ts';
 import { printJson } from '../../cli/output.ts';
 import { hostTimeoutOption, jsonOption, rshOption } from './options.ts';
 

@@ -12,13 +12,19 @@ export function defineAccept(program: Command): void {
         "Every local file that they replace or remove moves to the project's trash. This needs no connection to the node, and DIR stays as it is. " +
         'The exit status is 1 if a result is refused, such as a .gitignore that ignores less.',
     )
-    .argument('<DIR>', 'the directory that dsh has named')
+    .argument(
+      '[DIR]',
+      "the directory that dsh has named (default: the project's latest unresolved conflict)",
+    )
     .addHelpText(
       'after',
-      formatExamples([
-        "Take the node's results, from the directory of conflicts",
-        'dshctl accept gpt-2027-01-05-Xk3dQe',
-      ]),
+      formatExamples(
+        ["Take the node's results of the last command", 'dshctl accept'],
+        [
+          'Take earlier ones, from the directory of conflicts',
+          'dshctl accept gpt-2027-01-05-Xk3dQe',
+        ],
+      ),
     )
     .action(async (directory) => {
       const { accept } = await import('../results/accept.ts');

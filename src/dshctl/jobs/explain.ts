@@ -1,5 +1,5 @@
 /** Implements `dshctl jobs JOB`, which describes one job and its GPUs, and explains its placement. */
-import { formatTaskId, type JobTask } from '../../core/detached/job.ts';
+import { findDecidingTask, formatTaskId, type JobTask } from '../../core/detached/job.ts';
 import { describeArrays } from '../../core/jobs/array-progress.ts';
 import {
   type GpuRow,
@@ -19,7 +19,7 @@ import { toJobReport } from '../../clients/jobs/job-reports.ts';
 import { formatJobGpus } from '../nodes/gpu-table.ts';
 import { detectScreen } from '../screen.ts';
 import { finishedColumns } from './columns.ts';
-import { formatJobId, getIdPrefix, type JobId } from './job-id.ts';
+import { formatJobId, getIdPrefix, type JobId } from '../../core/detached/job-id.ts';
 import { findOwnTasks, withGpuIndexes, withOptionalDaemon } from './list.ts';
 import { readLogTail } from './log-tail.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
@@ -27,7 +27,7 @@ import { runOnSubmittingNodes } from './submitting-node.ts';
 interface Explanation {
   /** One report for each task that the ID selects. */
   readonly reports: readonly JobReport[];
-  /** The first of `reports`. */
+  /** The one of `reports` whose state is that of the whole job. */
   readonly job: JobReport;
   /** The GPUs that the tasks hold. */
   readonly gpus: readonly GpuRow[];
@@ -78,7 +78,7 @@ async function queryExplanation(daemon: DaemonLink | undefined, id: JobId): Prom
   const reply = placement ? await daemon?.explain(placement) : undefined;
   const decision = reply?.op === 'explained' ? reply.decision : undefined;
   const refusal = reply?.op === 'refused' ? prefixIdsInReason(reply.reason, prefix) : undefined;
-  return { reports, job: reports[0]!, gpus, tasks, decision, refusal };
+  return { reports, job: findDecidingTask(reports)!, gpus, tasks, decision, refusal };
 }
 
 /** Returns whether a row of the daemon's list is the given job, or one of its tasks. */

@@ -13,7 +13,7 @@ import { isForeground } from '../../core/jobs/job-state.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
 import { readUser } from '../../os/user.ts';
 import { isStandaloneHost } from './followed-jobs.ts';
-import { formatJobId, getIdPrefix, type JobId, parseJobId } from './job-id.ts';
+import { formatJobId, getIdPrefix, type JobId, parseJobId } from '../../core/detached/job-id.ts';
 import { queryLocalNodeName } from './submitting-node.ts';
 
 /** What to do if several jobs have a name. Only a command that just shows a job may take the newest. */
@@ -39,10 +39,10 @@ export async function selectOwnJobs(
 }
 
 /**
- * Returns the job that each word refers to. The ID of an existing job wins over a name. For
+ * Returns the job that each word refers to. For
  * `NODE:NAME`, the result may still have the name, which that node then resolves.
  *
- * @throws If a word is neither an ID nor a name, or is a name that is refused as ambiguous.
+ * @throws If a word is neither an ID nor a name, is both, or is a name that is refused as ambiguous.
  */
 export async function selectJobs(
   words: readonly string[],
@@ -90,7 +90,15 @@ async function selectJob(
 ): Promise<JobId> {
   const id = parseJobId(word);
   const named = findNamedJobs(jobs, word);
-  if (id && (named.length === 0 || (await exists(id)))) return id;
+  const others = named.filter((job) => formatId(job) !== word);
+  if (id && others.length === 0) return id;
+  if (id && (await exists(id))) {
+    const qualified = formatJobId({ ...id, node: id.node ?? (await queryLocalNodeName()) });
+    const fix = qualified === word ? 'use the ID of the latter' : `use ${qualified} for the former`;
+    throw new Error(
+      `${word} is both a job's ID and the name of job ${formatId(others[0]!)}; ${fix}`,
+    );
+  }
   if (named.length > 0) return chooseJob(word, named, ifAmbiguous);
 
   const [, node, name = ''] = NODE_AND_NAME_PATTERN.exec(word) ?? [];

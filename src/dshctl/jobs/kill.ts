@@ -30,7 +30,7 @@ import {
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { withDaemon } from '../../clients/daemon/daemon-client.ts';
 import { printDiagnostic } from '../../cli/output.ts';
-import { formatJobId, type JobId } from './job-id.ts';
+import { formatJobId, type JobId } from '../../core/detached/job-id.ts';
 import { findOwnTasks, listOwnJobIds } from './list.ts';
 import { killLocalCommand } from './local-command.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';

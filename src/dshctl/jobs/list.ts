@@ -32,7 +32,7 @@ import { followRecordedJobs } from '../../handover/caller/records.ts';
 import { compareNames } from '../nodes/node-order.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic } from '../../cli/output.ts';
-import { type JobId, parseJobId, withoutTaskSuffix } from './job-id.ts';
+import { type JobId, parseJobId, withoutTaskSuffix } from '../../core/detached/job-id.ts';
 
 /** How long a listing waits for the nodes to which jobs were handed over. */
 export const POLL_WAIT_MS = 5000;

@@ -8,7 +8,7 @@ import { getLogDirectory, listLogSegments } from '../../clients/jobs/job-log.ts'
 import { writeAll } from '../../os/streams/print.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic } from '../../cli/output.ts';
-import { getIdPrefix, type JobId } from './job-id.ts';
+import { getIdPrefix, type JobId } from '../../core/detached/job-id.ts';
 import { findLastLines, listLogFiles, type LogPosition } from './log-tail.ts';
 import { findOwnTasks } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';

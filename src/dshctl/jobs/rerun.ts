@@ -4,7 +4,7 @@ import { callJobService } from '../../clients/jobs/job-client.ts';
 import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printJson, printLines, reportError, printDiagnostic } from '../../cli/output.ts';
-import { formatJobId, type JobId, parseJobId } from './job-id.ts';
+import { formatJobId, type JobId, parseJobId } from '../../core/detached/job-id.ts';
 import { findOwnTasks, POLL_WAIT_MS } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 

@@ -7,7 +7,7 @@ import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
 import { ReportedFailure } from '../../cli/exit-status.ts';
 import { runDshctlOn } from '../../ssh/remote-command.ts';
 import { findJobHost } from './followed-jobs.ts';
-import { formatJobId, type JobId } from './job-id.ts';
+import { formatJobId, type JobId } from '../../core/detached/job-id.ts';
 
 /**
  * Handles the jobs in order. For a job that was submitted from the local node, calls `handleLocal`.

@@ -15,15 +15,11 @@ import { exitStatuses } from '../../core/outcome.ts';
 import { type Infer, unsigned } from '../../core/schema.ts';
 import { progressSchema } from '../../core/wire/control-report.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
-import {
-  listCallingShells,
-  listSessionAncestors,
-  listSubmitters,
-} from '../../clients/jobs/submitters.ts';
+import { listSessionAncestors, listSubmitters } from '../../clients/jobs/submitters.ts';
 import { ReportedFailure } from '../../cli/exit-status.ts';
 import { printJson, printDiagnostic } from '../../cli/output.ts';
 import { startSpinner } from '../../cli/progress.ts';
-import { formatJobId, getIdPrefix, type JobId } from './job-id.ts';
+import { formatJobId, getIdPrefix, type JobId } from '../../core/detached/job-id.ts';
 import { findOwnTasks, listOwnJobIds } from './list.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 import { describeUndecidedResults } from './undecided-results.ts';
@@ -99,39 +95,17 @@ function isUndecided({ state, status, reason }: WaitResult): boolean {
   return state === 'exited' && status === exitStatuses.incoherent && reason !== undefined;
 }
 
-/** Returns the finished jobs that `--all` counts besides the awaited ones. */
+/** Returns the finished jobs, besides the awaited ones, whose outcome the calling shell does not know. */
 async function listFinishedJobs(awaitedIds: readonly string[]): Promise<Job[]> {
-  const finished = await listUnacknowledgedJobs(listCallingShells(), awaitedIds);
-  await warnOfOuterFailures([...awaitedIds, ...finished.map(formatId)]);
-  return finished;
-}
-
-/** Returns the finished jobs whose outcome the nearest submitter among `shells` does not know. */
-async function listUnacknowledgedJobs(
-  shells: readonly string[],
-  excludedIds: readonly string[],
-): Promise<Job[]> {
-  const jobs = await callJobService({ op: 'list', shells });
+  const jobs = await callJobService({ op: 'list', shells: listSessionAncestors() });
   return jobs.filter(
-    (job) => job.tasks.every(isTaskFinished) && !excludedIds.includes(formatId(job)),
-  );
-}
-
-/** Names the failures that `--all` skips although they may be meant, as when each line of a recipe has its own shell. */
-async function warnOfOuterFailures(countedIds: readonly string[]): Promise<void> {
-  const jobs = await listUnacknowledgedJobs(listSessionAncestors(), countedIds);
-  const ids = jobs
-    .filter(({ tasks }) => tasks.some(({ state }) => state === 'failed'))
-    .map(formatId);
-  if (ids.length === 0) return;
-  printDiagnostic(
-    `--all does not count the failed jobs of an outer shell or program; to do so, run dshctl wait ${ids.join(' ')}`,
+    (job) => job.tasks.every(isTaskFinished) && !awaitedIds.includes(formatId(job)),
   );
 }
 
 /** Keeps the calling shell's next `wait --all` from counting these jobs again. */
 async function acknowledge(ids: readonly string[]): Promise<void> {
-  const request = { ids, shells: listCallingShells(), lineage: listSubmitters() };
+  const request = { ids, shells: listSessionAncestors(), lineage: listSubmitters() };
   // A full disk must not change the status. At worst, a failure is reported twice.
   await callJobService({ op: 'acknowledge', ...request }).catch(() => {});
 }

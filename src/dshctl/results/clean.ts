@@ -19,19 +19,23 @@ import { findRemoteChanges } from '../../project/files/base.ts';
 import type { Entry } from '../../project/files/entry.ts';
 import { removeAbandonedStaging } from '../../project/receive/staging.ts';
 import { readLocalDigest } from '../../project/receive/target.ts';
-import { parseJobId, withoutTaskSuffix } from '../jobs/job-id.ts';
-import { selectRecordIds } from './record-ids.ts';
+import { parseJobId, withoutTaskSuffix } from '../../core/detached/job-id.ts';
+import { selectJobNames, selectRecordIds } from './record-ids.ts';
 import { isStorageName, removeStorage } from './storage.ts';
 
 /** Deletes the named snapshots and storage, or else all snapshots. Returns 1 if any was kept. */
 export async function clean(args: readonly string[], { force = false }): Promise<number> {
-  const jobs = await selectRecordIds(args.filter((each) => !isStorageName(each)));
-  const ids = [...jobs, ...args.filter(isStorageName)];
+  const candidates = args.filter(isStorageName);
+  // Storage can be deleted even if the job service has failed.
+  const jobNames = await selectJobNames(candidates).catch(() => new Set<string>());
+  const storage = candidates.filter((each) => !jobNames.has(each));
+  const jobs = await selectRecordIds(args.filter((each) => !storage.includes(each)));
+  const ids = [...jobs, ...storage];
   let status: number = dshctlStatuses.success;
   const names = ids.length > 0 ? ids : [...listJobsWith('record'), ...listJobsWith('removed')];
   for (const name of new Set(names.map(findFirstJob))) {
     try {
-      if (isStorageName(name)) await removeStorage(name, force);
+      if (storage.includes(name)) await removeStorage(name, force);
       else if (isLocalJob(name)) await deleteLocalJob(name);
       else await cleanChain(name, force ? names : []);
     } catch (error) {

@@ -41,7 +41,7 @@ import {
 } from '../../project/copy/results-directory.ts';
 import { InterruptedError } from '../../project/files/rsync.ts';
 import { PROTECTED_REASON } from '../../project/receive/target.ts';
-import { withoutTaskSuffix } from '../jobs/job-id.ts';
+import { withoutTaskSuffix } from '../../core/detached/job-id.ts';
 import { selectRecordIds } from './record-ids.ts';
 
 const CHOOSE_DIRECTORY = 'choose another directory with --into';

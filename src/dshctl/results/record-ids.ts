@@ -1,6 +1,9 @@
 /** Translates the arguments of `dshctl fetch` and `dshctl clean` to the IDs of handover records. */
 import { findFirstJob, hasPart } from '../../handover/caller/records.ts';
-import { formatJobId } from '../jobs/job-id.ts';
+import { callJobService } from '../../clients/jobs/job-client.ts';
+import { describeAmbiguity, findNamedJobs } from '../../core/detached/job-names.ts';
+import { listFollowedJobs } from '../jobs/followed-jobs.ts';
+import { formatJobId, type JobId, parseJobId } from '../../core/detached/job-id.ts';
 import { selectOwnJobs } from '../jobs/job-selection.ts';
 import { queryLocalNodeName } from '../jobs/submitting-node.ts';
 
@@ -11,7 +14,7 @@ import { queryLocalNodeName } from '../jobs/submitting-node.ts';
  * @throws Like `selectOwnJobs`.
  */
 export async function selectRecordIds(words: readonly string[]): Promise<string[]> {
-  const ids = await selectOwnJobs(words, 'refuse');
+  const ids = await Promise.all((await selectOwnJobs(words, 'refuse')).map(resolveName));
   if (ids.every(({ node }) => node)) return ids.map(formatJobId);
 
   const localNode = await queryLocalNodeName();
@@ -19,4 +22,28 @@ export async function selectRecordIds(words: readonly string[]): Promise<string[
     const qualified = formatJobId({ ...id, node: id.node ?? localNode });
     return hasPart(findFirstJob(qualified), 'record') ? qualified : formatJobId(id);
   });
+}
+
+/** Replaces the name in `NODE:NAME` with the ID of the job that was handed over under it. */
+async function resolveName(id: JobId): Promise<JobId> {
+  if (parseJobId(id.job)) return id;
+  const named = findNamedJobs(await listFollowedJobs(), id.job).filter(
+    ({ source }) => source!.node === id.node,
+  );
+  if (named.length > 1) throw new Error(describeAmbiguity(id.job, named));
+  return named[0] ? { ...id, job: String(named[0].id) } : id;
+}
+
+/** Returns those of some words that are the name of a job, with or without its node. */
+export async function selectJobNames(words: readonly string[]): Promise<Set<string>> {
+  if (words.length === 0) return new Set();
+  const jobs = [
+    ...(await listFollowedJobs()),
+    ...(await callJobService({ op: 'list', names: words })),
+  ];
+  const names = jobs.flatMap(({ name, source }) => [
+    name,
+    source && name && `${source.node}:${name}`,
+  ]);
+  return new Set(words.filter((word) => names.includes(word)));
 }

@@ -172,9 +172,7 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
   test('reports that output was lost because the disk was full', async () => {
     const store = `${STORE}-small`;
     const onH3 = (text: string) => sh(`export DSH_JOB_STORE=small; ${text}`, 'h3');
-    await onH3(
-      `mkdir ${store}; mount -t tmpfs -o size=32m,mode=700 none ${store}`,
-    );
+    await onH3(`mkdir ${store}; mount -t tmpfs -o size=32m,mode=700 none ${store}`);
     const submit = (script: string) => onH3(`dshctl wait $(dsh --detach -H h3 sh -c '${script}')`);
     expect((await submit('yes | head -c 40M')).status).toBe(122);
     const { stdout, stderr } = await onH3('dshctl logs 1 | wc -c');

@@ -95,7 +95,8 @@ test('after 30 days, keeps only the jobs with logs or dependents, and no environ
   }
   mkdirSync(getLogDirectory(1), { recursive: true });
   store.add(createJob(5, ['pending'], { dependency: 'afterok:2' }), launch);
-  const listErased = () => ids.map((id) => store.find(id) && !!store.readLaunch(store.find(id)!).isErased);
+  const listErased = () =>
+    ids.map((id) => store.find(id) && !!store.readLaunch(store.find(id)!).isErased);
 
   removeExpired(store, 30 * 86_400_000 + 4);
   expect(listErased()).toEqual([true, true, undefined, false]);

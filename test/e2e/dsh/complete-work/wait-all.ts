@@ -25,17 +25,17 @@ export default function defineTests({ check, run }: BareHosts): void {
     expect(stderr.match(/^dshctl: 1 failed with status 3$/gm)).toHaveLength(3);
   });
 
-  test('subshells, wrappers and helper scripts act for their shell, and other scripts do not', async () => {
-    const { stdout, stderr } = await run(`${prelude}
-      fail 3; bash -c 'dshctl wait --all; echo $?'
-      bash -c 'dsh -q --detach true >/dev/null; dshctl wait --all'; echo $?
+  test('subshells, wrappers and helper scripts act for their shell, unless they have jobs of their own', async () => {
+    const { stdout } = await run(`${prelude}
+      fail 2; sh -c 'dshctl wait --all; echo $?'
+      printf 'all:\\n\\tfail 7\\n\\tdshctl wait --all\\n' >Makefile; make SHELL=bash >&2; echo $?
+      fail 3; bash -c 'dsh -q --detach true >/dev/null; dshctl wait --all'; echo $?
       echo $(timeout 60 dshctl wait --all; echo $?)
       bash -c 'fail 4; :'; dshctl wait --all; echo $?
       bash -c 'fail 5; dshctl wait --all'; echo $?; dshctl wait --all; echo $?
       fail 6; dsh -q --detach sleep 1000 >id; dshctl wait --all --timeout 0; echo $?
       dshctl kill $(<id) >/dev/null; dshctl wait --all; echo $?`);
-    expect(stdout.trim().split('\n')).toEqual(['0', '0', '3', '4', '5', '0', '124', '6']);
-    expect(stderr.match(/outer shell.*/g)).toEqual([expect.stringMatching(/dshctl wait 1$/)]);
+    expect(stdout.trim().split('\n')).toEqual(['2', '2', '0', '3', '4', '5', '0', '124', '6']);
   });
 
   test('a handed-over job counts too', async () => {

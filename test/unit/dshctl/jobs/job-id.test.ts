@@ -1,6 +1,6 @@
 /** Tests that every form of ID which dsh prints is accepted. */
 import { expect, test } from 'vitest';
-import { parseJobId } from '../../../../src/dshctl/jobs/job-id.ts';
+import { parseJobId } from '../../../../src/core/detached/job-id.ts';
 
 test.each([
   ['41', { job: '41' }],

@@ -1,5 +1,5 @@
 /** Parses job IDs as users write them: `41`, `41_4`, `f17`, `newton:41` or `ben/41`. */
-import { JOB_ID_PATTERN } from '../../core/detached/job.ts';
+import { JOB_ID_PATTERN } from './job.ts';
 
 /** A job ID, split into its parts. */
 export interface JobId {
