@@ -19,6 +19,12 @@ import { createTree, type Tree } from '../project/copy/tree.ts';
 import { isSystemPath, listExecutables } from './paths.ts';
 import { inspectPython, type Python, readActivatedPrefix } from './python.ts';
 
+/** The part of a request on which the contents of a snapshot depend. */
+export type SnapshotRequest = Pick<
+  Request,
+  'command' | 'allowedPaths' | 'outputFiles' | 'nodeDirectories' | 'usesNodeSystem'
+>;
+
 /** The local files of a job. */
 export interface Snapshot {
   readonly project: Tree;
@@ -49,7 +55,10 @@ const UNVERSIONED = new RegExp(`${NOT_IN_ENVIRONMENT.source}|__pycache__$`);
  * Lists the project and the active environments. Rejects if an ignored file is undecided, or if they
  * exceed DSH_SNAPSHOT_LIMIT.
  */
-export async function planSnapshot(request: Request, filter: PathFilter): Promise<Snapshot> {
+export async function planSnapshot(
+  request: SnapshotRequest,
+  filter: PathFilter,
+): Promise<Snapshot> {
   const policy = await loadAccessCheck(process.cwd(), request.allowedPaths);
   const [program = ''] = readCommandText(request.command).argv;
   const interpreter = findInterpreter(program);

@@ -20,6 +20,7 @@ import { createLineSplitter } from '../os/streams/line-splitter.ts';
 import { checkCaller, exitIfUnableToStartJobs, inheritSessionVariables } from './caller.ts';
 import { logIfServiceBug } from './error-log.ts';
 import { followJob, listActiveCopies, pollNodes } from './follow.ts';
+import { upgradeEnvironments } from './launch.ts';
 import { queryJobs, waitForJobs } from './queries.ts';
 import { deleteJob, eraseEnvironments } from './retention.ts';
 import { type Service, waitForCycle } from './service-state.ts';
@@ -101,6 +102,9 @@ async function handleRequest(
       return undefined;
     case 'erase':
       eraseEnvironments(service.store, request.ids);
+      return undefined;
+    case 'upgrade':
+      upgradeEnvironments(service, request);
       return undefined;
     case 'delete':
       deleteJob(service.store, request.id);

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { formatAttemptName, formatTaskId, type Job, type JobTask } from '../core/detached/job.ts';
 import { findVariable, NICE_OFFSET } from '../core/wire/command.ts';
 import type { JobResponse } from '../core/wire/job-frames.ts';
-import type { Launch } from '../core/wire/job-service.ts';
+import type { JobServiceRequest, Launch } from '../core/wire/job-service.ts';
 import { installationRoot } from '../installation/installation.ts';
 import { listLogSegments } from '../clients/jobs/job-log.ts';
 import {
@@ -79,6 +79,25 @@ function renewCredentials({ credentials }: Service, entries: readonly string[]):
 export function readClusterEnvironment(service: Service, job: Job): NodeJS.ProcessEnv {
   const { environment = [] } = job.source ?? service.store.readLaunch(job);
   return fromEnvironmentEntries(renewCredentials(service, environment));
+}
+
+/** Handles an `upgrade` request durably, or throws. */
+export function upgradeEnvironments(
+  { store }: Service,
+  { ids, environments }: JobServiceRequest<'upgrade'>,
+): void {
+  function upgrade(text: string): string {
+    return environments.map(toByteString).reduce((result, path) => {
+      const stem = RegExp.escape(path.slice(0, path.lastIndexOf('-') + 1));
+      return result.replaceAll(new RegExp(`${stem}[\\da-f]+`, 'g'), () => path);
+    }, text);
+  }
+
+  for (const job of ids.flatMap((id) => store.find(Number(id)) ?? [])) {
+    const launch = store.readLaunch(job);
+    const [args, environment] = [launch.arguments.map(upgrade), launch.environment.map(upgrade)];
+    store.replaceLaunch(job, { ...launch, arguments: args, environment });
+  }
 }
 
 /** Returns one of a job's environment variables, or an empty string. */

@@ -29,6 +29,7 @@ interface Responses {
   unfollow: null;
   erase: null;
   delete: null;
+  upgrade: null;
   output: null;
   describe: { readonly job: Job; readonly script: string };
 }

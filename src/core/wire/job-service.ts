@@ -163,6 +163,11 @@ export const requestSchema = v.variant('op', [
   v.object({ op: v.literal('unfollow'), nodes: v.array(v.string()) }),
   /** Erases the environments of these jobs and followed jobs from the disk. */
   v.object({ op: v.literal('erase'), ids }),
+  /**
+   * Lets these jobs use other versions of their copied environments. Each path ends with a version
+   * (`src/handover/node/store.ts`).
+   */
+  v.object({ op: v.literal('upgrade'), ids, environments: v.array(bytes) }),
   /** Deletes a finished job and its logs. */
   v.object({ op: v.literal('delete'), id: v.string() }),
   /** Responds as `list` does, but only when all selected tasks have started or finished. */

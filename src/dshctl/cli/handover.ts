@@ -1,6 +1,7 @@
 /** Defines the commands for jobs that were handed over with `dsh --detach=NODE`. */
 import type { Command } from '@commander-js/extra-typings';
 import { formatExamples } from '../../cli/program.ts';
+import { jsonOption } from './options.ts';
 
 /** Adds `dshctl fetch`, `dshctl clean` and the hidden commands of handovers to the program. */
 export function defineHandover(program: Command): void {
@@ -30,13 +31,14 @@ function defineFetch(program: Command): void {
     .command('fetch')
     .summary('copy the results of handed-over jobs to dsh-results')
     .description(
-      'Copy the files that a job of dsh --detach=NODE has created or changed so far to dsh-results/JOB at the top of its project, and print that path with the number and size of the files. ' +
+      "Copy the files that a job of dsh --detach=NODE has created or changed so far to dsh-results/JOB at the top of its project, and print that path with the number and size of the files, and with the job's state unless it has succeeded. Its directory .dsh gets the logs, and job.json. " +
         'Your own files never change. Jobs that are chained with --after share one directory. ' +
         'A later fetch updates the directory, unless it would overwrite a file that you have changed there. ' +
         'The exit status is 1 after such a conflict, or if commits or a file other than a link cannot be fetched.',
     )
     .argument('<JOB...>', 'job name, or ID such as kepler:41')
     .option('--into <DIR>', 'use DIR instead of dsh-results, also in later fetches of the job')
+    .addOption(jsonOption('{"jobs": [{"id": ..., "directory": ..., "state": ...}]}'))
     .addHelpText(
       'after',
       formatExamples(
@@ -44,9 +46,9 @@ function defineFetch(program: Command): void {
         ['Keep two runs on another disk', 'dshctl fetch --into /data/runs kepler:41 kepler:42'],
       ),
     )
-    .action(async (jobs, { into }) => {
+    .action(async (jobs, options) => {
       const { fetchResults } = await import('../results/fetch.ts');
-      process.exitCode = await fetchResults(jobs, into);
+      process.exitCode = await fetchResults(jobs, options);
     });
 }
 

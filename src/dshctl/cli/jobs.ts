@@ -204,7 +204,8 @@ export function defineRerun(program: Command): void {
     .summary('run finished detached jobs again')
     .description(
       'Run finished detached jobs again, with their original options, working directory and ' +
-        'environment, and print their IDs. A job keeps its ID, and appends to its log.',
+        'environment, and print their IDs. A job keeps its ID, and appends to its log. ' +
+        'A handed-over job whose submitted files have changed since needs --update or --frozen.',
     )
     .argument('[JOB...]', DETACHED_JOB_HELP)
     .option(
@@ -212,14 +213,28 @@ export function defineRerun(program: Command): void {
       'rerun only the failed and canceled tasks of each JOB; without JOB, all failed jobs started ' +
         'in or below the current directory\n\nA job that you have killed is rerun only if you name it.',
     )
+    .option(
+      '--update',
+      "send the project's changes into the snapshot first, and also rerun the jobs that wait for JOB\n\n" +
+        'A changed environment is sent too, so activate it. Results stay. This is refused while a task in the snapshot is unfinished, and if an edit would replace a result.',
+    )
+    .addOption(
+      new Option(
+        '--frozen',
+        'run the code in the snapshot, although the project has changed',
+      ).conflicts('update'),
+    )
     .addOption(new Option('--skip-canceled').implies({ failed: true }).hideHelp())
     .addOption(jsonOption('{"jobs": [{"id": ...}]}'))
     .addHelpText(
       'after',
-      formatExamples([
-        'Resume an array without repeating its successful tasks, and wait for it',
-        'dshctl rerun --failed 41 && dshctl wait 41',
-      ]),
+      formatExamples(
+        [
+          'Resume an array without repeating its successful tasks, and wait for it',
+          'dshctl rerun --failed 41 && dshctl wait 41',
+        ],
+        ['Continue a handed-over sweep after a fix', 'dshctl rerun --failed --update kepler:41'],
+      ),
     )
     .action(async (jobs, options, command) => {
       if (!options.failed && jobs.length === 0) command.error('expected JOB... or --failed');

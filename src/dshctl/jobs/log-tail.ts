@@ -15,7 +15,7 @@ export interface LogPosition {
 }
 
 /** One file of a log, with its size when it was listed. */
-interface LogFile {
+export interface LogFile {
   readonly path: string;
   readonly segment: number;
   readonly size: number;

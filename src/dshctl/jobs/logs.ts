@@ -3,13 +3,15 @@ import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatTaskId, isTaskFinished, type JobTask } from '../../core/detached/job.ts';
 import { prefixJobIds } from '../../core/jobs/job-state.ts';
+import { exitStatuses } from '../../core/outcome.ts';
 import { formatSize } from '../../core/text/quantity.ts';
 import { getLogDirectory, listLogSegments } from '../../clients/jobs/job-log.ts';
 import { writeAll } from '../../os/streams/print.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
-import { printDiagnostic } from '../../cli/output.ts';
+import { printDiagnostic, reportError } from '../../cli/output.ts';
 import { getIdPrefix, type JobId } from '../../core/detached/job-id.ts';
-import { findLastLines, listLogFiles, type LogPosition } from './log-tail.ts';
+import { type FetchedLogs, findFetchedLogs } from './fetched-logs.ts';
+import { findLastLines, listLogFiles, type LogFile, type LogPosition } from './log-tail.ts';
 import { findOwnTasks } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
 import { explainResults, selectStatus, toResults } from './wait.ts';
@@ -39,7 +41,7 @@ interface Position extends LogPosition {
 }
 
 /** Prints the log of each task. With `follow`, returns the status of the first one that failed. */
-export function logs(ids: readonly JobId[], options: LogsOptions): Promise<number> {
+export async function logs(ids: readonly JobId[], options: LogsOptions): Promise<number> {
   const { follow, lines } = options;
   const label = options.label || (ids.length > 1 && ids.some(({ job }) => job.includes('_')));
   const args = [
@@ -48,7 +50,56 @@ export function logs(ids: readonly JobId[], options: LogsOptions): Promise<numbe
     ...(label ? ['--label'] : []),
     ...(lines === undefined ? [] : [`--lines=${lines}`]),
   ];
-  return runOnSubmittingNodes(ids, args, (id) => printJobLogs(id, { ...options, label }));
+  const labeled = { ...options, label };
+  let status: number = dshctlStatuses.success;
+  for (const id of ids) {
+    const print = (): Promise<number> =>
+      runOnSubmittingNodes([id], args, (each) => printJobLogs(each, labeled));
+    const next = id.node === undefined ? await print() : await printOrUseCopy(id, print, labeled);
+    status ||= next;
+  }
+  return status;
+}
+
+/** Calls `print`, and prints the fetched logs instead if the job's node cannot be asked, or has lost it. */
+async function printOrUseCopy(
+  id: JobId,
+  print: () => Promise<number>,
+  options: LogsOptions,
+): Promise<number> {
+  const copy = findFetchedLogs(id);
+  if (!copy) return await print();
+  const status = await print().catch(reportError);
+  // With --follow, any other status may be the job's own.
+  const hasFailed =
+    status === exitStatuses.notStarted || (status === dshctlStatuses.failure && !options.follow);
+  if (!hasFailed) return status;
+  printFetchedLogs(copy, options);
+  const statuses = copy.tasks.map((task) => task.status);
+  // The log of an unfinished task lacks its end.
+  if (statuses.includes(undefined)) return status;
+  return (options.follow ? statuses.find(Boolean) : undefined) ?? dshctlStatuses.success;
+}
+
+function printFetchedLogs({ fetchedAt, tasks }: FetchedLogs, { label, lines }: LogsOptions): void {
+  printDiagnostic(`showing the copy that was fetched at ${fetchedAt}`);
+  for (const { id, paths } of tasks) {
+    const files = paths.map((path) => ({ path, segment: 0, size: statSync(path).size }));
+    const position = createPosition(id, files, lines, label || tasks.length > 1);
+    for (const path of paths) printRestOfFile(path, position);
+    if (position.label && position.isInLine) printBytes('\n', position);
+  }
+}
+
+function createPosition(
+  id: string,
+  files: readonly LogFile[],
+  lines: number | undefined,
+  hasLabel: boolean,
+): Position {
+  const start =
+    lines === undefined ? { offsets: new Map(), segment: 0 } : findLastLines(files, lines);
+  return { ...start, id, label: hasLabel ? `${id}: ` : '' };
 }
 
 async function printJobLogs(jobId: JobId, { follow = false, label, lines }: LogsOptions) {
@@ -57,11 +108,7 @@ async function printJobLogs(jobId: JobId, { follow = false, label, lines }: Logs
   // All positions are taken now, because following one task must not skip the output of the next.
   const positions = tasks.map((each): Position => {
     const id = `${prefix}${formatTaskId(each)}`;
-    const start =
-      lines === undefined
-        ? { offsets: new Map(), segment: 0 }
-        : findLastLines(listLogFiles(each.task), lines);
-    return { ...start, id, label: label || tasks.length > 1 ? `${id}: ` : '' };
+    return createPosition(id, listLogFiles(each.task), lines, label || tasks.length > 1);
   });
 
   const finished: JobTask[] = [];

@@ -4,8 +4,16 @@ import { callJobService } from '../../clients/jobs/job-client.ts';
 import { listSubmitters } from '../../clients/jobs/submitters.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printJson, printLines, reportError, printDiagnostic } from '../../cli/output.ts';
-import { formatJobId, type JobId, parseJobId } from '../../core/detached/job-id.ts';
+import {
+  formatJobId,
+  type JobId,
+  parseJobId,
+  withoutTaskSuffix,
+} from '../../core/detached/job-id.ts';
 import { findOwnTasks, POLL_WAIT_MS } from './list.ts';
+import type { RemoteTask } from '../../handover/protocol.ts';
+import { TARGET_NODE_VARIABLE } from '../../ssh/remote-dshctl.ts';
+import { checkCurrent, updateJob } from './rerun-snapshot.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
 /** The options that select each kind of rerun for a given job. */
@@ -24,7 +32,7 @@ type RerunChange = keyof typeof optionsByChange;
  */
 export async function rerun(
   jobs: readonly JobId[],
-  { failed = false, skipCanceled = false, json = false },
+  { failed = false, skipCanceled = false, update = false, frozen = false, json = false },
 ): Promise<number> {
   const partialChange = skipCanceled || jobs.length === 0 ? 'rerun-failed' : 'resume';
   const change = failed ? partialChange : 'rerun';
@@ -32,11 +40,30 @@ export async function rerun(
   const localNode = await findLocalNodeName(ids);
 
   const started: string[] = [];
+  const updated = new Map<string, readonly RemoteTask[]>();
+  // The machine that has forwarded this command has made the decision.
+  const checksCode = !update && !frozen && !process.env[TARGET_NODE_VARIABLE];
+  const restart = (id: JobId, how: RerunChange): Promise<string[]> =>
+    id.node !== undefined && id.node !== localNode ? rerunRemote(id, how) : rerunLocal(id, how);
+
+  async function rerunJob(id: JobId): Promise<void> {
+    if (checksCode) await checkCurrent(id, failed ? ['--failed'] : []);
+    const dependents = update ? await updateJob(id, updated) : [];
+    const own = await restart(id, change);
+    started.push(...own);
+    for (const each of own.length > 0 ? dependents.filter((other) => !hasStarted(other)) : []) {
+      started.push(...(await restart(each, 'rerun')));
+    }
+  }
+
+  function hasStarted(id: JobId): boolean {
+    return update && started.some((each) => withoutTaskSuffix(each) === formatJobId(id));
+  }
+
   let status: number = dshctlStatuses.success;
   for (const id of ids) {
     try {
-      const isRemote = id.node !== undefined && id.node !== localNode;
-      started.push(...(await (isRemote ? rerunRemote(id, change) : rerunLocal(id, change))));
+      if (!hasStarted(id)) await rerunJob(id);
     } catch (error) {
       status = reportError(error);
     }
@@ -56,7 +83,10 @@ async function listFailedJobs(): Promise<JobId[]> {
     .map(({ id, source }) => ({ node: source?.node, job: String(id) }));
   if (ids.length === 0) printDiagnostic('no detached job has failed in this directory');
   // An unreachable node must not delay the local jobs.
-  return ids.toSorted((a, b) => (a.node ?? '').localeCompare(b.node ?? ''));
+  // A job must be pending again before those that wait for it.
+  return ids.toSorted(
+    (a, b) => (a.node ?? '').localeCompare(b.node ?? '') || Number(a.job) - Number(b.job),
+  );
 }
 
 async function rerunRemote(id: JobId, change: RerunChange): Promise<string[]> {

@@ -20,7 +20,7 @@ import type { Entry } from '../../project/files/entry.ts';
 import { removeAbandonedStaging } from '../../project/receive/staging.ts';
 import { readLocalDigest } from '../../project/receive/target.ts';
 import { parseJobId, withoutTaskSuffix } from '../../core/detached/job-id.ts';
-import { selectJobNames, selectRecordIds } from './record-ids.ts';
+import { selectJobNames, selectRecordIds } from '../jobs/record-ids.ts';
 import { isStorageName, removeStorage } from './storage.ts';
 
 /** Deletes the named snapshots and storage, or else all snapshots. Returns 1 if any was kept. */

@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { dshctlStatuses, exitError } from '../../cli/exit-status.ts';
-import { printDiagnostic, printLines, reportError } from '../../cli/output.ts';
+import { printDiagnostic, printJson, printLines, reportError } from '../../cli/output.ts';
+import { findDecidingTask } from '../../core/detached/job.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { formatNames } from '../../core/text/name-list.ts';
 import { isWithin } from '../../core/text/path.ts';
@@ -18,6 +19,14 @@ import {
   withRecord,
   writeRecord,
 } from '../../handover/caller/records.ts';
+import {
+  type JobReport,
+  listRemoteTasks,
+  readReport,
+  REPORT_DIRECTORY_NAME,
+  saveReport,
+} from '../../handover/caller/report.ts';
+import type { RemoteTask } from '../../handover/protocol.ts';
 import { type JobResults, listResults, loadBase } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { describeError } from '../../os/system-error.ts';
@@ -42,48 +51,71 @@ import {
 import { InterruptedError } from '../../project/files/rsync.ts';
 import { PROTECTED_REASON } from '../../project/receive/target.ts';
 import { withoutTaskSuffix } from '../../core/detached/job-id.ts';
-import { selectRecordIds } from './record-ids.ts';
+import { selectRecordIds } from '../jobs/record-ids.ts';
 
 const CHOOSE_DIRECTORY = 'choose another directory with --into';
+
+const remarksByState = {
+  succeeded: '',
+  pending: ', unfinished',
+  running: ', unfinished',
+  failed: ', failed',
+  canceled: ', canceled',
+  unknown: ', outcome unknown',
+} as const;
+
+/** What the local directory of a job has, for `--json`. */
+interface FetchSummary {
+  readonly id: string;
+  readonly directory: string;
+  /** The state of the whole job, or `unknown` if its node has lost its record. */
+  readonly state: JobReport['state'] | 'unknown';
+  readonly files: number;
+  readonly bytes: number;
+  /** Whether all the work that the job has done so far has arrived. */
+  readonly isComplete: boolean;
+}
 
 /**
  * Copies each job's results into a directory of their own, and prints its path. A failure does not
  * stop the other jobs. Returns the exit status.
  *
- * @param into The parent of those directories, instead of the one that was used before.
+ * @param options.into The parent of those directories, instead of the one that was used before.
  */
 export async function fetchResults(
   jobs: readonly string[],
-  into: string | undefined,
+  { into, json = false }: { readonly into?: string; readonly json?: boolean },
 ): Promise<number> {
   if (into === '') throw exitError('--into: expected a directory', dshctlStatuses.usage);
   // The tasks of an array share their job's results.
   const ids = (await selectRecordIds(jobs)).map(withoutTaskSuffix);
+  const summaries: FetchSummary[] = [];
   let status: number = dshctlStatuses.success;
   for (const id of new Set(ids.map(findFirstJob))) {
     try {
-      const isComplete = await withRecord(id, (record) =>
+      const summary = await withRecord(id, (record) =>
         withSession(record, printDiagnostic, (session) => fetchJob(session, record, into)),
       );
-      if (!isComplete) status = dshctlStatuses.failure;
+      summaries.push(summary);
+      if (!json) printSummary(summary);
+      if (!summary.isComplete) status = dshctlStatuses.failure;
     } catch (error) {
       status = reportError(error);
       if (error instanceof InterruptedError) break;
     }
   }
+  if (json) printJson({ jobs: summaries });
   return status;
 }
 
-/**
- * Fetches one job's results. Returns false if some of its work stays on the node. Throws on a
- * conflict.
- */
+/** Fetches one job's results, logs and outcome. Throws on a conflict. */
 async function fetchJob(
   session: HandoverSession,
   record: HandoverRecord,
   into: string | undefined,
-): Promise<boolean> {
+): Promise<FetchSummary> {
   const { id, directory } = record;
+  let tasks = await listRemoteTasks(session, record);
   let results = await listResults(session, record);
   prepareDirectory(record, results, into);
   let steps = await receive(id, results);
@@ -91,6 +123,7 @@ async function fetchJob(
   const isFinal = hasDeferred(steps) && !(await session.call('isInUse', directory));
   if (isFinal) {
     // The job may have been writing its last file during the first transfer.
+    tasks = await listRemoteTasks(session, record);
     results = await listResults(session, record);
     prepareDirectory(readRecord(id), results, into);
     steps = await receive(id, results);
@@ -100,11 +133,12 @@ async function fetchJob(
   reportOmissions(id, session.node, results, steps);
   const lacksCommits = commits !== undefined && !commits.isFetched;
   if (lacksCommits) printDiagnostic(commits.message);
-  printSummary(readRecord(id));
+  await saveReport(session, readRecord(id), tasks);
   const hasSkipped = steps.some(
     ({ action, entry }) => (action === 'skip' || action === 'refuse') && entry.kind !== 'link',
   );
-  return !lacksCommits && !hasSkipped && !(isFinal && hasDeferred(steps));
+  const isComplete = !lacksCommits && !hasSkipped && !(isFinal && hasDeferred(steps));
+  return { ...summarize(readRecord(id), tasks), isComplete };
 }
 
 /** Creates and records a directory for the results, unless that of the last fetch is still to be used. */
@@ -199,11 +233,12 @@ async function receive(id: string, results: JobResults): Promise<readonly Instal
   return steps;
 }
 
-/** Returns the export policy, which also keeps a result from replacing dsh's own ignore file. */
+/** Returns the export policy, which also keeps a result from replacing dsh's own files. */
 async function loadPolicy(directory: string): Promise<AccessCheck> {
   const policy = await loadAccessCheck(directory);
   const ignoreFile = hasIgnoreFile(directory) && `${directory}/${IGNORE_FILE_NAME}`;
-  return (path, action) => path !== ignoreFile && policy(path, action);
+  const report = `${directory}/${REPORT_DIRECTORY_NAME}`;
+  return (path, action) => path !== ignoreFile && !isWithin(path, report) && policy(path, action);
 }
 
 function reportRemovals(
@@ -260,13 +295,23 @@ function reportOmissions(
   if (removed) printDiagnostic(`${id} has removed ${removed}, but your project is unchanged`);
 }
 
-function printSummary({ results }: HandoverRecord): void {
+function summarize(
+  { id, results }: HandoverRecord,
+  tasks: readonly RemoteTask[],
+): Omit<FetchSummary, 'isComplete'> {
   const { path, base } = results!;
   const files = (base?.common ?? [])
     .flatMap(([name]) => readEntry(path, name) ?? [])
     .filter(({ kind }) => kind !== 'directory');
-  const totals = `${formatCount(files.length, 'file')}, ${formatSize(sumSizes(files))}`;
-  printLines([cleanText(`${formatPath(path)} (${totals})`, Infinity)]);
+  const earlier = readReport(path)?.state;
+  const final = earlier === 'pending' || earlier === 'running' ? undefined : earlier;
+  const state = findDecidingTask(tasks)?.state ?? final ?? 'unknown';
+  return { id, directory: path, state, files: files.length, bytes: sumSizes(files) };
+}
+
+function printSummary({ directory, state, files, bytes }: FetchSummary): void {
+  const totals = `${formatCount(files, 'file')}, ${formatSize(bytes)}${remarksByState[state]}`;
+  printLines([cleanText(`${formatPath(directory)} (${totals})`, Infinity)]);
 }
 
 /** Shortens a path below the working directory. */

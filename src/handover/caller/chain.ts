@@ -6,6 +6,7 @@ import { basename } from 'node:path';
 import * as v from 'valibot';
 import { unsigned } from '../../core/schema.ts';
 import { isWithin } from '../../core/text/path.ts';
+import { formatSuggestion } from '../../core/text/shell-command.ts';
 import type { Submission } from '../../core/wire/job-service.ts';
 import type { Request } from '../../core/wire/request.ts';
 import type { Project } from '../../project/copy/identity.ts';
@@ -86,9 +87,11 @@ export function checkUnchanged(
   snapshot: Snapshot,
   environmentNames: readonly string[],
 ): string[] {
+  const command = formatSuggestion(['dshctl', 'rerun', '--update', '--failed', record.id]);
+
   function refuse(change: string): never {
     throw new Error(
-      `--after: the job would run in the snapshot of ${record.id}, but ${change} since; undo that, or fetch its results, copy them into the project, and use --include instead of --after`,
+      `--after: the job would run in the snapshot of ${record.id}, but ${change} since; undo that, or first update the snapshot with: ${command}`,
     );
   }
 

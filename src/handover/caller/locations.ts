@@ -1,12 +1,11 @@
 /** Tells where a job will find the file that a local path names. */
 import { basename, isAbsolute, relative, resolve } from 'node:path';
 import { isWithin } from '../../core/text/path.ts';
-import type { Request } from '../../core/wire/request.ts';
 import { findProgram } from '../../os/processes/program-search.ts';
 import { listMissing } from '../../project/copy/selection.ts';
 import type { Tree } from '../../project/copy/tree.ts';
 import { isSystemPath } from '../paths.ts';
-import type { Snapshot } from '../snapshot.ts';
+import type { Snapshot, SnapshotRequest } from '../snapshot.ts';
 import type { HandoverSession } from './session.ts';
 import { comparePaths } from './shared-paths.ts';
 
@@ -25,7 +24,7 @@ export type Locator = (path: string) => Location;
  */
 export async function queryLocations(
   session: HandoverSession,
-  request: Request,
+  request: SnapshotRequest,
   { project, environments }: Snapshot,
   paths: readonly string[],
 ): Promise<Locator> {
@@ -49,7 +48,7 @@ export function isInSearchPath(path: string): boolean {
 }
 
 /** Returns the paths of `--node-dir` and DSH_NODE_DIRS. */
-export function listNodeDirectories({ nodeDirectories }: Request): string[] {
+export function listNodeDirectories({ nodeDirectories }: SnapshotRequest): string[] {
   return [...nodeDirectories, ...splitVariable('DSH_NODE_DIRS')].map((path) => resolve(path));
 }
 

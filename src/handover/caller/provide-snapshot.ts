@@ -81,7 +81,7 @@ export async function joinSnapshot(
 }
 
 /** Returns the project's paths if it has editable packages. Throws like `checkImports`. */
-function listImportedRoots(snapshot: Snapshot): string[] {
+export function listImportedRoots(snapshot: Snapshot): string[] {
   const { project, python, otherPythons } = snapshot;
   const results = [python ?? [], otherPythons].flat().map((each) => checkImports(snapshot, each));
   return results.includes(true) ? [project.root, project.alias] : [];

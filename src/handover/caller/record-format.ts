@@ -54,6 +54,16 @@ const recordSchema = v.object({
   identity: v.optional(v.string()),
   projectId: v.string(),
   ...manifestSchema.entries,
+  /** Each `rerun --update`: the node's time, the commit before it, and the files that it has changed. */
+  updates: v.optional(
+    v.array(
+      v.object({
+        nodeMs: v.number(),
+        previousCommit: v.optional(v.string()),
+        names: v.array(v.string()),
+      }),
+    ),
+  ),
   /** The local directory of the results, and what it has received. Absent before the first fetch. */
   results: v.optional(
     v.object({

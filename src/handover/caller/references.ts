@@ -180,7 +180,8 @@ async function checkSystemProgram(
   throw Object.assign(new Error(message), { status: exitStatuses.notFound });
 }
 
-function selectLinks(
+/** Returns the project's links that work on the node, and reports the others. */
+export function selectLinks(
   { node, notify }: HandoverSession,
   project: Tree,
   locate: Locator,

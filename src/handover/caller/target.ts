@@ -49,6 +49,11 @@ export async function resolveTarget(name: string, request: Request): Promise<Tar
   };
 }
 
+/** Returns whether the host of an earlier handover is a node now. */
+export async function findMembership({ host, isStandalone }: SessionTarget): Promise<Membership> {
+  return isStandalone ? 'none' : findMembershipOf(host.name, await listNodes(host.name));
+}
+
 /** Returns the cluster's nodes. Throws if no daemon runs, although the name may be a node's. */
 async function listNodes(name: string): Promise<readonly NodeStatus[]> {
   const link = await connectOrStartDaemon(process.env);
@@ -85,7 +90,9 @@ function toHostName(destination: string): string {
 }
 
 /** Returns the identity of a target's host, unless it is trusted. */
-export async function findUntrustedIdentity(target: Target): Promise<string | undefined> {
+export async function findUntrustedIdentity(
+  target: Pick<Target, 'membership' | 'session'>,
+): Promise<string | undefined> {
   const { membership, session } = target;
   if (membership === 'live') return undefined;
   const { destination } = session.host;

@@ -54,18 +54,22 @@ export async function uploadProject(
     await send(session, project, suspects, ['--ignore-times']);
     received = await session.call('digest', path);
   }
-  const [changed] = selectDiffering(suspects, digests, received);
-  if (changed) {
-    throw new Error(
-      `${changed.name} has changed during the transfer; submit again, or leave it out with dshctl uninclude PATH`,
-    );
-  }
+  checkReceived(suspects, digests, received);
   const submitted = received.map(({ name, version }) => ({
     name,
     version,
     digest: digests.get(name) ?? '',
   }));
   return { submitted, commit };
+}
+
+/** Throws unless the node has the contents that were hashed before the transfer. */
+export function checkReceived(...args: Parameters<typeof selectDiffering>): void {
+  const [changed] = selectDiffering(...args);
+  if (!changed) return;
+  throw new Error(
+    `${changed.name} has changed during the transfer; submit again, or leave it out with dshctl uninclude PATH`,
+  );
 }
 
 function selectDiffering(
@@ -81,7 +85,7 @@ function selectDiffering(
  * Sends a repository if possible, and returns its commit. `.git` then counts as submitted, so a
  * fetch does not take it for a result.
  */
-async function uploadRepository(
+export async function uploadRepository(
   session: HandoverSession,
   upload: Upload,
   { project, filter, environments, policy }: Snapshot,

@@ -1,10 +1,14 @@
 /** Adds the project's inactive virtualenvs to a snapshot, because a script may activate one. */
 import { findRealPath } from '../../project/files/listing.ts';
-import type { Request } from '../../core/wire/request.ts';
 import { logIfHandoverBug } from '../error-log.ts';
 import { isSystemPath } from '../paths.ts';
 import type { Python } from '../python.ts';
-import { addVirtualenv, listVirtualenvs, type Snapshot } from '../snapshot.ts';
+import {
+  addVirtualenv,
+  listVirtualenvs,
+  type Snapshot,
+  type SnapshotRequest,
+} from '../snapshot.ts';
 import { contains, queryLocations } from './locations.ts';
 import { checkImports, listLinkTargets } from './references.ts';
 import type { HandoverSession } from './session.ts';
@@ -17,7 +21,7 @@ import type { HandoverSession } from './session.ts';
  */
 export async function addInactiveVirtualenvs(
   session: HandoverSession,
-  request: Request,
+  request: SnapshotRequest,
   snapshot: Snapshot,
   skipReason: string | undefined,
 ): Promise<Snapshot> {
@@ -42,7 +46,7 @@ export async function addInactiveVirtualenvs(
 
 async function checkLastVirtualenv(
   session: HandoverSession,
-  request: Request,
+  request: SnapshotRequest,
   snapshot: Snapshot,
 ): Promise<void> {
   const python = snapshot.otherPythons.at(-1)!;

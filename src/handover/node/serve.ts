@@ -8,7 +8,7 @@ import { machine } from 'node:os';
 import { locateStandaloneSocket, startStandaloneDaemon } from '../../clients/daemon/standalone.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { startJobService } from '../../clients/jobs/job-service-startup.ts';
-import { formatId, isTaskFinished, type Job } from '../../core/detached/job.ts';
+import { formatId, isTaskFinished } from '../../core/detached/job.ts';
 import { JOB_SUPERVISOR_NAME } from '../../core/names.ts';
 import { findVariable } from '../../core/wire/command.ts';
 import { isKilledAtLogout } from '../../os/logind.ts';
@@ -37,6 +37,8 @@ import { listPrerequisites } from './prerequisites.ts';
 import { probeNodes, type Reachability, type ReachabilityRequest } from './reachability.ts';
 import { createLinks } from './relocation.ts';
 import * as store from './store.ts';
+import { linkLogs, listJobsIn, listTasksIn } from './tasks.ts';
+import { describeFiles, finishUpdate, removeFiles, setRepositoryAside } from './update.ts';
 import { findProgram, requireProgram } from '../../os/processes/program-search.ts';
 import { isWithin } from '../../core/text/path.ts';
 
@@ -82,6 +84,11 @@ const handlers = {
     if (!existsSync(directory)) throw new Error(`--after: the snapshot ${directory} is missing`);
     pending = { directory };
   },
+  reopen: store.reopenSnapshot,
+  removeFiles,
+  setRepositoryAside,
+  describeFiles,
+  finishUpdate,
   link: createLinks,
   sharePacks,
   digest: (root: string) =>
@@ -101,6 +108,8 @@ const handlers = {
     pending = undefined;
   },
   list: (root: string) => markOpenFiles(root, store.listSnapshot(root)).map(toStoredEntry),
+  listTasks: listTasksIn,
+  linkLogs,
   hash: readDigests,
   listChanging,
   findCommits,
@@ -116,11 +125,6 @@ const handlers = {
     store.removeSnapshot(root);
   },
 };
-
-async function listJobsIn(root: string): Promise<Job[]> {
-  const jobs = await callJobService({ op: 'list', sinceMs: 0 });
-  return jobs.filter(({ directory }) => isWithin(directory, root));
-}
 
 /** Returns whether the child of a job's supervisor works in a snapshot. */
 function hasJobProcessIn(root: string): boolean {

@@ -5,6 +5,8 @@
  *     jobs/SOURCE-RANDOM/record          its format, and whether its upload has finished
  *     jobs/SOURCE-RANDOM/environments    the names of its environments, one on each line
  *     jobs/SOURCE-RANDOM/placeholders    see `job-environment.ts`
+ *     jobs/SOURCE-RANDOM/dsh-previous    its earlier repository, during an update
+ *     jobs/SOURCE-RANDOM/SOURCE-VERSION  an environment that is being uploaded
  *     jobs/SOURCE-RANDOM/.git            hides a repository above the store, if there is one
  *     environments/SOURCE-VERSION        a read-only environment
  *     lock                               shared by submissions, exclusive for garbage collection
@@ -59,7 +61,8 @@ export interface Copy {
  * The pattern of the names that are not results: dsh's own files, and Python's bytecode, which is
  * of no use without its sources.
  */
-const NOT_RESULTS = /^(?:record|environments|placeholders|\.git)$|__pycache__\/[^/]+\.pyc$/;
+const NOT_RESULTS =
+  /^(?:record|environments|placeholders|dsh-previous|[\da-f]{12}-[\da-f]{12}|\.git)$|__pycache__\/[^/]+\.pyc$/;
 
 /**
  * The format of a snapshot's `record`, which stands for the layout of its directory. A snapshot of
@@ -128,12 +131,32 @@ export function createSnapshot(
   }
   mkdirSync(copy, { recursive: true });
   hideEnclosingRepository(job);
-  const copies = environments.map((name) => {
+  const copies = locateEnvironments(store, job, environments);
+  return [{ path: copy, staging: copy, basis: basis && `${basis}/${project}` }, ...copies];
+}
+
+/** Prepares an update of a snapshot, and returns the destination of each environment. */
+export function reopenSnapshot(directory: string, environments: readonly string[]): Copy[] {
+  const store = openStore(findSnapshotStore(directory)!);
+  lockFile(store.lock, 'shared', `${store.path}/lock`);
+  const copies = locateEnvironments(store, locateSnapshot(directory), environments);
+  for (const { path, staging } of copies) {
+    if (staging !== path) removeReadOnlyTree(staging);
+  }
+  return copies;
+}
+
+function locateEnvironments(store: Store, job: string, names: readonly string[]): Copy[] {
+  return names.map((name) => {
     const path = `${store.path}/environments/${name}`;
     const staging = existsSync(path) ? path : `${job}/${name}`;
     return { path, staging, basis: findLatest(store, 'environments', name.split('-')[0]!) };
   });
-  return [{ path: copy, staging: copy, basis: basis && `${basis}/${project}` }, ...copies];
+}
+
+/** Returns the names of the environments that a snapshot uses. */
+export function listEnvironmentNames(directory: string): string[] {
+  return readEnvironmentNames(locateSnapshot(directory));
 }
 
 /**
@@ -232,6 +255,10 @@ function collectSnapshot(job: string): string[] {
     removeReadOnlyTree(job);
     return [];
   }
+  return readEnvironmentNames(job);
+}
+
+function readEnvironmentNames(job: string): string[] {
   const names = orUndefined(() => readFileSync(`${job}/environments`, 'utf8'), ignoreMissing);
   return names?.split('\n') ?? [];
 }

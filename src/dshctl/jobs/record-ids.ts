@@ -1,27 +1,36 @@
-/** Translates the arguments of `dshctl fetch` and `dshctl clean` to the IDs of handover records. */
+/** Translates the jobs that a user names to the IDs of handover records. */
 import { findFirstJob, hasPart } from '../../handover/caller/records.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { describeAmbiguity, findNamedJobs } from '../../core/detached/job-names.ts';
-import { listFollowedJobs } from '../jobs/followed-jobs.ts';
-import { formatJobId, type JobId, parseJobId } from '../../core/detached/job-id.ts';
-import { selectOwnJobs } from '../jobs/job-selection.ts';
-import { queryLocalNodeName } from '../jobs/submitting-node.ts';
+import { listFollowedJobs } from './followed-jobs.ts';
+import {
+  formatJobId,
+  type JobId,
+  parseJobId,
+  withoutTaskSuffix,
+} from '../../core/detached/job-id.ts';
+import { selectOwnJobs } from './job-selection.ts';
+import { queryLocalNodeName } from './submitting-node.ts';
 
 /**
- * Returns the ID of each job, such as `newton:41`. A job that was handed over to the local node is
- * listed without that prefix, but its record has it.
+ * Returns `toRecordId` of the job that each word refers to.
  *
  * @throws Like `selectOwnJobs`.
  */
 export async function selectRecordIds(words: readonly string[]): Promise<string[]> {
-  const ids = await Promise.all((await selectOwnJobs(words, 'refuse')).map(resolveName));
-  if (ids.every(({ node }) => node)) return ids.map(formatJobId);
+  return await Promise.all((await selectOwnJobs(words, 'refuse')).map(toRecordId));
+}
 
-  const localNode = await queryLocalNodeName();
-  return ids.map((id) => {
-    const qualified = formatJobId({ ...id, node: id.node ?? localNode });
-    return hasPart(findFirstJob(qualified), 'record') ? qualified : formatJobId(id);
-  });
+/**
+ * Returns a job's ID as its record has it, such as `newton:41`. A job that was handed over to the
+ * local node is listed without that prefix.
+ */
+export async function toRecordId(id: JobId): Promise<string> {
+  if (id.node !== undefined) return formatJobId(await resolveName(id));
+  const qualified = formatJobId({ ...id, node: await queryLocalNodeName() });
+  return hasPart(findFirstJob(withoutTaskSuffix(qualified)), 'record')
+    ? qualified
+    : formatJobId(id);
 }
 
 /** Replaces the name in `NODE:NAME` with the ID of the job that was handed over under it. */
