@@ -13,6 +13,9 @@ export interface History {
   readonly abbreviationLength: number;
 }
 
+/** The file in a snapshot's repository that tells its tags from a job's. Each line is `ID NAME`. */
+export const SUBMITTED_TAGS_NAME = 'info/submitted-tags';
+
 /** Returns the history from a commit back to its nearest tag. `commit` is empty if there is none. */
 export function readHistory(root: string, commit: string): History {
   if (!commit) return { objects: [], boundary: [], tags: [], abbreviationLength: 0 };

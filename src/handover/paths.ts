@@ -1,5 +1,5 @@
 /** Tells which paths a job can use without a copy. */
-import { constants, readSync, statSync } from 'node:fs';
+import { constants, readSync, statfsSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { openFile } from '../os/open-file.ts';
 import { systemDirectories } from '../core/system-directories.ts';
@@ -29,10 +29,13 @@ export interface PathIdentity {
   readonly isNetwork: boolean | undefined;
   /** Whether the file is erased with the container that the node runs in. */
   readonly isOnContainerDisk: boolean;
+  /** Whether the file is on a tmpfs, which a reboot erases. */
+  readonly isInMemory: boolean;
 }
 
 /** The maximum length of a `#!` line, which is the kernel's BINPRM_BUF_SIZE. */
 const SHEBANG_BYTES_MAX = 256;
+const TMPFS_MAGIC = 0x01_02_19_94;
 const KERNEL_PATH = /^\/(?:dev|proc|sys)(?:\/|$)/;
 
 /** Returns the path of a program, and for a script also that of its interpreter, even behind `env`. */
@@ -75,5 +78,6 @@ export function identify(path: string): PathIdentity | null {
     serverPath: findServerPath(mounts, realPath),
     isNetwork: findMount(mounts, realPath)?.isNetwork,
     isOnContainerDisk: isOnContainerDisk(realPath, mounts),
+    isInMemory: statfsSync(realPath).type === TMPFS_MAGIC,
   };
 }

@@ -11,7 +11,7 @@ import { readEntry } from '../project/files/listing.ts';
 import { listMissing } from '../project/copy/selection.ts';
 import type { Tree } from '../project/copy/tree.ts';
 import { listAncestors } from '../project/files/names.ts';
-import { type History, readHistory } from './history.ts';
+import { type History, readHistory, SUBMITTED_TAGS_NAME } from './history.ts';
 import { HISTORY_PACK_NAME, planPacks, writePack } from './packs.ts';
 
 /** An entry of the index, or of HEAD's tree. */
@@ -195,6 +195,7 @@ function writeFiles(path: string, project: Tree, repository: Repository): void {
     HEAD: branch ? `ref: ${branch}\n` : `${commit}\n`,
     config: UPLOAD_CONFIG + GC_CONFIG + CONFIG + abbreviation + (isSha256 ? SHA256_CONFIG : ''),
     'info/exclude': joinLines(listExcludePatterns(project)),
+    [SUBMITTED_TAGS_NAME]: joinLines(history.tags.map(({ name, id }) => `${id} ${name}`)),
     ...(commit && { shallow: joinLines(history.boundary) }),
     ...Object.fromEntries(history.tags.map(({ name, id }) => [name, `${id}\n`])),
     ...(commit && branch && { [branch]: `${commit}\n` }),

@@ -72,6 +72,8 @@ export const jobResponseFields = {
   /** The time since the job's submission. */
   ageMs: { tag: 5, type: 'number' },
   logSegment: { tag: 6, type: 'number' },
+  /** No longer sent. Delete it with the next protocol version. */
+  logLimitBytes: { tag: 7, type: 'number' },
   /** Whether the job's stdin and stdout carry requests to the service. */
   hasChannel: { tag: 8, type: 'flag' },
   umask: { tag: 9, type: 'number' },

@@ -6,9 +6,9 @@ import { resolveAllowedPath } from '../../export-policy/path-access.ts';
 import { listDataHomes, recordDataHome } from '../../installation/data-home.ts';
 import { checkWords, createMoves } from '../../project/copy/relocation.ts';
 import type { Handover } from '../node/job.ts';
-import { identify } from '../paths.ts';
 import { nameEnvironments, type Snapshot } from '../snapshot.ts';
 import { checkUnchanged } from './chain.ts';
+import { checkDurable } from './durability.ts';
 import { isBelow, listNodeDirectories } from './locations.ts';
 import type { HandoverRecord, SnapshotManifest } from './record-format.ts';
 import { checkImports, checkReferences } from './references.ts';
@@ -35,7 +35,7 @@ export async function createSnapshot(
 
   const allowedPaths = request.allowedPaths.map(resolveAllowedPath);
   const names = nameEnvironments(snapshot, [importedRoots, allowedPaths]);
-  const { project, environments } = await createRemoteSnapshot(session, snapshot, names);
+  const { project, environments } = await createRemoteSnapshot(session, request, snapshot, names);
   const environmentPaths = environments.map(({ path }) => path);
   const use = describeUse(request, snapshot, project.path, environmentPaths);
   await session.call('link', project.path, links, use.moves);
@@ -72,7 +72,6 @@ export async function joinSnapshot(
   });
   await printNotices(session, request, snapshot);
   await session.call('join', record.directory);
-  await checkLocation(session, record.directory);
   return {
     ...describeUse(request, snapshot, record.directory, environmentPaths),
     searchPath,
@@ -100,6 +99,7 @@ async function printNotices(
 
 async function createRemoteSnapshot(
   session: HandoverSession,
+  { remoteShell }: Request,
   { project, environments }: Snapshot,
   environmentNames: readonly string[],
 ): Promise<{ project: Upload; environments: Upload[] }> {
@@ -110,31 +110,12 @@ async function createRemoteSnapshot(
   if (notice) session.notify?.(notice);
 
   const [projectCopy, ...copies] = created.copies;
-  await checkLocation(session, projectCopy.path);
+  await checkDurable(session, projectCopy.path, { dataHome: created.dataHome, remoteShell });
   // The trees come last, so that the node cannot override what is sent.
   return {
     project: { ...projectCopy, ...project },
     environments: environments.map((tree, index) => ({ ...copies[index]!, ...tree })),
   };
-}
-
-/** Refuses a snapshot that needs this machine, and warns if it is erased with a container. */
-async function checkLocation(session: HandoverSession, path: string): Promise<void> {
-  const { node, notify } = session;
-  const [remote] = await session.call('identify', [path]);
-  const local = identify(path);
-  if (remote?.isNetwork && local?.isNetwork === false) {
-    throw new Error(
-      `cannot keep the snapshot in ${path}, because ${node} mounts that path from this machine; set XDG_DATA_HOME on ${node} to another directory (see FILES in dshctl(1))`,
-    );
-  }
-  // If the caller is in the same container, fetching makes the results no safer.
-  const isOnCallersDisk = local !== null && local.filesystemId === remote?.filesystemId;
-  if (remote?.isOnContainerDisk && !isOnCallersDisk) {
-    notify?.(
-      `${node} is a container, and the results will be on its own disk, which a provider may erase; fetch them before you stop it, and for new jobs, set XDG_DATA_HOME there to a volume`,
-    );
-  }
 }
 
 /** Describes how a job uses a snapshot whose project and environments have these paths on the node. */

@@ -31,7 +31,8 @@ const records = `${getStateHome()}/${HOME_STATE_DIRECTORY}/handovers`;
 
 /** Returns the IDs of all jobs that have a record, or that have removed files. */
 export function listJobsWith(part: 'record' | 'removed'): string[] {
-  return listIfExists(records).filter((id) => hasPart(id, part));
+  const ids = listIfExists(records).filter((id) => hasPart(id, part));
+  return ids.sort((one, other) => parseJobNumber(one) - parseJobNumber(other));
 }
 
 /** Returns whether a job has a record, or has removed files. Throws if that cannot be told. */

@@ -151,7 +151,11 @@ async function submit(
   const submission = { ...(await toSubmission(request, launch, dependency)), minimumId };
   const firstId = await findChain(session, submission);
   if (firstId === undefined) {
-    const { job, manifest } = await createSnapshot(session, request, await complete(required));
+    const { job, manifest } = await createSnapshot(
+      session,
+      { ...request, remoteShell: target.remoteShell },
+      await complete(required),
+    );
     const record = (id: string): void =>
       writeRecord({ id, ...target, projectId: project.id, ...manifest });
     return startJob(session, target, { ...job, submission, launch }, record);

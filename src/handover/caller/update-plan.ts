@@ -23,7 +23,7 @@ export interface UpdatePlan {
   readonly uploads: readonly Entry[];
   /** The submitted names that the project no longer has. */
   readonly droppedNames: readonly string[];
-  /** Those to delete, along with the names that change between a file and a directory. */
+  /** The names to delete: the dropped ones, and those that change between a file and a directory. */
   readonly removals: readonly string[];
   /** The edits that would replace a result. */
   readonly conflicts: readonly string[];

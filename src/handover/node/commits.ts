@@ -1,7 +1,10 @@
-/** Finds the commits that a job has made in the repository of its snapshot (`../repository.ts`). */
+/** Finds the commits and tags that a job has made in the repository of its snapshot (`../repository.ts`). */
 import { existsSync, readdirSync } from 'node:fs';
+import { readText } from '../../os/read-files.ts';
 import { runGit } from '../../project/files/git.ts';
+import { listTree } from '../../project/files/listing.ts';
 import { logIfHandoverBug } from '../error-log.ts';
+import { SUBMITTED_TAGS_NAME } from '../history.ts';
 
 /** The commits from which all new ones can be reached, or why that cannot be told. */
 export type NewCommits = { readonly tips: readonly string[] } | { readonly problem: string };
@@ -27,6 +30,19 @@ export function findCommits(snapshot: string, submitted: string): NewCommits {
     logIfHandoverBug(error);
     return { problem: (error as Error).message };
   }
+}
+
+/** Returns `ID NAME` for each tag that a job has created or moved. The node need not have git. */
+export function findTags(snapshot: string): string[] {
+  const directory = `${snapshot}/.git`;
+  const readLines = (name: string): string[] => readText(`${directory}/${name}`)?.split('\n') ?? [];
+  const packed = readLines('packed-refs').filter((line) => line.includes(' refs/tags/'));
+  const loose = listTree(directory, 'refs/tags')
+    .filter(({ kind }) => kind === 'file')
+    .map(({ name }) => `${readLines(name)[0]} ${name}`);
+  // A loose reference takes precedence.
+  const byName = new Map([...packed, ...loose].map((line) => [line.split(' ')[1], line]));
+  return [...new Set(byName.values()).difference(new Set(readLines(SUBMITTED_TAGS_NAME)))];
 }
 
 function listTips(snapshot: string, submitted: string): string[] {

@@ -26,7 +26,7 @@ import { sharePacks } from '../packs.ts';
 import { identify } from '../paths.ts';
 import { greeting, HANDOVER_VERSION, parseGreeting } from '../protocol.ts';
 import { listChanging, markOpenFiles } from './changing-files.ts';
-import { findCommits } from './commits.ts';
+import { findCommits, findTags } from './commits.ts';
 import { type Handover, submitSnapshot } from './job.ts';
 import {
   listNodeSearchPath,
@@ -113,6 +113,7 @@ const handlers = {
   hash: readDigests,
   listChanging,
   findCommits,
+  findTags,
   async isInUse(root: string) {
     const jobs = await listJobsIn(root);
     // A job outlives a job store that has been deleted.

@@ -64,20 +64,16 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
     );
   });
 
-  test('is recommended to each job whose results would be erased', async () => {
-    const { stdout } = await check(`cd ~/app; dshctl up --submit-only pod >&2
-      warnings() { dsh --detach=pod "$@" true 2>&1 | grep -c 'pod is a container.*XDG_DATA_HOME' || :; }
-      set_data_home() { ssh pod "echo export XDG_DATA_HOME=$1 >>.bashrc"; }
-      label unset warnings; label again warnings; label chained warnings --after pod:1
-      set_data_home /data; label noVolume warnings
-      ssh pod ln -s /workspace link; set_data_home /root/link; label linkToVolume warnings`);
-    expect(parseLabels(stdout)).toEqual({
-      unset: '1',
-      again: '1',
-      chained: '1',
-      noVolume: '1',
-      linkToVolume: '0',
-    });
+  test.for([
+    ['a volume', ':', /^\/workspace\//],
+    ['none', 'umount -l /workspace', /^\/root\/\.local\/share\//],
+  ] as const)('must be chosen before a handover, if it has %s', async ([, setup, place]) => {
+    await sudo('pod', setup);
+    const { stdout } = await check(`cd ~/app
+      dsh -e 'ssh -o LogLevel=error' --detach=pod true 2>~/refusal || label status echo $?
+      eval "$(grep -oP '(?<=run: )ssh -o .*' ~/refusal)"
+      label place dshctl logs -f $(dsh -q --detach=pod pwd)`);
+    expect(parseLabels(stdout)).toEqual({ status: '125', place: expect.stringMatching(place) });
   });
 
   test('keeps a workspace, and gets the new ones', async () => {

@@ -26,7 +26,7 @@ type Stored = Record<string, any>;
 const migrated: Record<string, (stored: Stored) => Stored> = {
   conflict: ({ root, ...rest }) => ({ ...rest, projectId: root }),
   // The project's decisions say what a later job of the chain includes.
-  handover: ({ includedPaths: _, ...rest }) => ({ ...rest, projectId: rest['root'] }),
+  handover: (stored) => ({ ...stored, includedPaths: undefined, projectId: stored['root'] }),
   project: ({ root, includes, droppedNames, conflicts, lateEdits, grants = [] }) => ({
     id: root,
     root,

@@ -12,6 +12,7 @@ const file = {
   ctimeNs: '5',
   serverPath: undefined,
   isOnContainerDisk: false,
+  isInMemory: false,
 };
 
 function compare([, local, remote]: Case): boolean {

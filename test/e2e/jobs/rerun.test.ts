@@ -1,0 +1,128 @@
+/** Tests how a handed-over job is fixed and continued, and what its results directory says. */
+import { describe, expect, test } from 'vitest';
+import { PROJECT, STORE } from '../../fixtures/handover-scripts.ts';
+import { parseLabels } from '../../fixtures/labels.ts';
+import { useLaptop } from '../../fixtures/laptop.ts';
+
+/** A sweep whose second task fails, and the report that waits for it. `field PATH` reads `job.json`. */
+const SWEEP = `${PROJECT} echo 'echo v1 | tee out$1; [ $1 != 2 ]' >task.sh; touch unused
+  start 'sh task.sh $DSH_ARRAY_INDEX' --array 1-2; sweep=$job
+  report=$(dsh -q --detach=h2 --after $sweep --sh 'cat out* >report'); dshctl wait $report 2>/dev/null
+  fix() { echo 'echo v2 | tee out$1' >task.sh; }
+  field() { node -p "require('./$R/.dsh/job.json').$1"; }
+`;
+
+describe('a handed-over job', {
+  tags: ['namespaces', 'iproute2', 'openssh-server', 'debian-root'],
+}, () => {
+  const { run, getHosts } = useLaptop(['h1', 'h2']);
+
+  async function check(script: string, expected: Record<string, unknown>): Promise<string> {
+    const { stdout, stderr } = await run(script);
+    expect(parseLabels(stdout), stderr).toEqual(expected);
+    return stderr;
+  }
+
+  test('never runs old code unasked', async () => {
+    const stderr = await check(
+      `${SWEEP} fix; dshctl rerun --failed $sweep; label rerunStatus echo $?
+      dshctl rerun $report; label reportStatus echo $?
+      dsh -q --detach=h2 --after afterany:$sweep true 2>../advice; label chainStatus echo $?
+      dshctl rerun --frozen --failed $sweep >&2; label frozen dshctl logs -f $sweep'_2'
+      eval "$(grep -o 'dshctl rerun .*' ../advice)" >&2; dshctl wait $report
+      label chained dshctl logs -f $(dsh -q --detach=h2 --after $sweep cat out2)`,
+      { rerunStatus: '1', reportStatus: '1', chainStatus: '125', frozen: 'v1\nv1', chained: 'v2' },
+    );
+    expect(stderr).toMatch(
+      /you have changed task\.sh .*--failed --update h2:.*--failed --frozen h2:/,
+    );
+  });
+
+  test('keeps the results, and says which code has made each, after an update', () =>
+    check(
+      `${SWEEP} label failed dshctl fetch $sweep; label arrayState
+      dshctl jobs --json $sweep | node -p 'JSON.parse(fs.readFileSync(0)).job.state'
+      fix; rm unused; mkdir lib; touch lib/new; git add .; git -c user.name=a -c user.email=a@example.org commit -qm a
+      dshctl rerun --failed --update $sweep >&2; dshctl wait $report; label fetched dshctl fetch $sweep
+      label files ls $R; label report cat $R/report; label log cat $R/.dsh/logs/*_2.log
+      label revisions field 'tasks.map((each) => each.revision).join()'
+      label hasCommit field "tasks.map((each) => each.commit === '$(git rev-parse HEAD)').join()"
+      label onNode on_node 'git status -s; ls lib unused 2>&-'; dshctl clean $sweep >&2; label cleanStatus echo $?`,
+      {
+        failed: expect.stringMatching(/\(2 files, 6B, failed\)$/),
+        arrayState: 'failed',
+        fetched: expect.stringMatching(/\(3 files, 12B\)$/),
+        files: 'out1\nout2\nreport',
+        report: 'v1\nv2',
+        log: 'v1\nv2',
+        revisions: '0,1,1',
+        hasCommit: 'false,true,true',
+        onNode: '?? out1\n?? out2\n?? report\nlib:\nnew',
+        cleanStatus: '0',
+      },
+    ));
+
+  test('is not updated while it runs, or if an edit would replace a result', async () => {
+    const stderr = await check(
+      `${PROJECT} touch a; start 'echo theirs >out; echo; sleep 600'; await_line ^
+      label unfinished dshctl fetch $job
+      echo 1 >a; dshctl rerun --update $job; label runningStatus echo $?; dshctl kill $job >&2; dshctl wait $job
+      echo mine >out; dshctl rerun --update $job; label conflictStatus echo $?; label onNode on_node 'cat a out'`,
+      {
+        unfinished: expect.stringMatching(/, unfinished\)$/),
+        runningStatus: '1',
+        conflictStatus: '1',
+        onNode: 'theirs',
+      },
+    );
+    expect(stderr).toMatch(/has not finished[^]*your version of out would replace a result/);
+  });
+
+  test('gets its changed environment with an update', async () => {
+    const stderr = await check(
+      `${PROJECT} python3 -m venv --without-pip .venv; echo .venv >.gitignore; . .venv/bin/activate
+      finish 'python -c "import package"; .venv/bin/python -c "import package; print(package.VALUE)"'
+      echo 'VALUE = 7' >$(echo .venv/lib/*/site-packages)/package.py
+      dshctl rerun --update $job >&2; dshctl wait $job; label status echo $?; label value dshctl logs -n1 $job
+      label errors; dshctl logs $job | grep -c Traceback; dshctl clean $job >&2
+      label environments ssh h2 ls ${STORE}/environments`,
+      { status: '0', value: '7', errors: '2', environments: '' },
+    );
+    expect(stderr).toContain('deleted the snapshot');
+  });
+
+  test("is not complete until the project has the job's tag", () =>
+    check(
+      `${PROJECT} git -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m a; git tag v1
+      finish 'git tag best'; dshctl clean $job 2>../advice; label status echo $?
+      eval "$(grep -oP '(?<=run: )git [^;]*' ../advice)"; dshctl fetch $job >&2; label nextStatus echo $?
+      label tags git tag --list 'dsh/*'`,
+      { status: '1', nextStatus: '0', tags: expect.stringMatching(/^dsh\/h2-\d+\/best/) },
+    ));
+
+  test('is found by every form of its name, which must not be an ID', () =>
+    check(
+      `${PROJECT} finish 'touch a' --name lr:0.1; dshctl fetch --json lr:0.1 >json
+      label state node -p 'JSON.parse(fs.readFileSync("json")).jobs[0].state'
+      dshctl clean lr:0.1 >&2; label cleanStatus echo $?
+      finish true --name train; dshctl clean h2:train >&2; label qualifiedStatus echo $?
+      dsh --detach --name 7 true; label numericStatus echo $?`,
+      { state: 'succeeded', cleanStatus: '0', qualifiedStatus: '0', numericStatus: '125' },
+    ));
+
+  test('has a log after its node is gone', async () => {
+    const { stdout } = await run(
+      `${PROJECT} finish 'seq 3'; dshctl fetch $job >&2; echo $PWD $job`,
+    );
+    const [project, job] = stdout.trim().split(' ');
+    await getHosts().run('h2', 'pkill sshd; pkill -KILL -u anna');
+    const stderr = await check(
+      `cd ${project}; label log dshctl logs -n 2 ${job}; label status echo $?`,
+      {
+        log: '2\n3',
+        status: '0',
+      },
+    );
+    expect(stderr).toContain('showing the copy that was fetched');
+  });
+});
