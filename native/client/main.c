@@ -176,8 +176,6 @@ int main(int argc, char *argv[])
 	}
 	progress.outcome_channel = take_outcome_channel();
 	const struct options *options = read_options(argc, argv);
-	if (options->is_detached && !options->has_null_stdin)
-		warn_of_ignored_input(options);
 	if (options->is_detached)
 		submit_job(options, argv);
 	run_and_exit(options, &progress);

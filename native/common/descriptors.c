@@ -1,6 +1,7 @@
 /* Opens, closes and passes descriptors, and reads and writes small files. */
 #include "descriptors.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -29,6 +30,23 @@ bool open_missing_standard_descriptors(void)
 		if (fcntl(each, F_GETFD) < 0 && open("/dev/null", O_RDWR) < 0)
 			return false;
 	return true;
+}
+
+int open_unreadable_input(void)
+{
+	return socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+}
+
+bool is_unreadable_input(int descriptor)
+{
+	struct sockaddr_un address = {0};
+	socklen_t length = sizeof address;
+	if (getsockname(descriptor, (struct sockaddr *)&address, &length) < 0 ||
+	    address.sun_family != AF_UNIX)
+		return false;
+	bool is_unbound = length == sizeof address.sun_family;
+	return is_unbound && getpeername(descriptor, (struct sockaddr *)&address, &length) < 0 &&
+	       errno == ENOTCONN;
 }
 
 void release_standard_descriptors(int mask)

@@ -12,6 +12,13 @@
  * that number. Returns false and sets errno if /dev/null cannot be opened.
  */
 bool open_missing_standard_descriptors(void);
+/*
+ * Returns a close-on-exec descriptor that every read fails on, or -1 with errno set. It is an unconnected socket,
+ * because Node.js, Go and Rust treat a closed or write-only stdin as empty, and /dev/stdin would reopen a file.
+ */
+int open_unreadable_input(void);
+/* Returns whether open_unreadable_input could have returned `descriptor`. */
+bool is_unreadable_input(int descriptor);
 /* Replaces stdin and stdout with /dev/null if their bits are in `mask`. stderr stays, for diagnostics. */
 void release_standard_descriptors(int mask);
 /* Closes every descriptor that is not in `retained`. Sorts `retained`, and ignores negative entries. */

@@ -82,7 +82,9 @@ enum command_tag {
 	COMMAND_TAG_LOGIN_ENVIRONMENT = 48,
 	COMMAND_TAG_LEFTOVER_WAIT_MS = 49,
 	COMMAND_TAG_SPOOLS_OUTPUT = 50,
-	COMMAND_TAG_COUNT = 51,
+	COMMAND_TAG_HAS_UNREADABLE_INPUT = 51,
+	COMMAND_TAG_NEEDS_WHOLE_OUTPUT = 52,
+	COMMAND_TAG_COUNT = 53,
 };
 
 static inline void put_command_arguments(struct buffer *to, const char *value) { put_text(to, 1, value); }
@@ -131,6 +133,8 @@ static inline void put_command_storage_locks(struct buffer *to, const char *valu
 static inline void put_command_login_environment(struct buffer *to, const char *value) { put_text(to, 48, value); }
 static inline void put_command_leftover_wait_ms(struct buffer *to, uint64_t value) { put_number(to, 49, value); }
 static inline void put_command_spools_output(struct buffer *to, bool value) { if (value) put_number(to, 50, 1); }
+static inline void put_command_has_unreadable_input(struct buffer *to, bool value) { if (value) put_number(to, 51, 1); }
+static inline void put_command_needs_whole_output(struct buffer *to, bool value) { if (value) put_number(to, 52, 1); }
 
 /* The fields of `requestFields` in src/core/wire, where they are described. */
 
@@ -198,7 +202,8 @@ enum request_tag {
 	REQUEST_TAG_SYNCS_PROJECT = 116,
 	REQUEST_TAG_EXCLUDE_OPTIONS = 117,
 	REQUEST_TAG_EXCLUDE_VARIABLE = 118,
-	REQUEST_TAG_COUNT = 119,
+	REQUEST_TAG_HAS_WITHHELD_INPUT = 119,
+	REQUEST_TAG_COUNT = 120,
 };
 
 static inline void put_request_command(struct buffer *to, const void *value, size_t length) { put_bytes(to, 32, value, length); }
@@ -264,6 +269,7 @@ static inline void put_request_included_paths(struct buffer *to, const char *val
 static inline void put_request_syncs_project(struct buffer *to, bool value) { if (value) put_number(to, 116, 1); }
 static inline void put_request_exclude_options(struct buffer *to, const char *value) { put_text(to, 117, value); }
 static inline void put_request_exclude_variable(struct buffer *to, const char *value) { put_text(to, 118, value); }
+static inline void put_request_has_withheld_input(struct buffer *to, bool value) { if (value) put_number(to, 119, 1); }
 
 /* The fields of `pathFields` in src/core/wire, where they are described. */
 
@@ -325,7 +331,8 @@ enum job_report_tag {
 	JOB_REPORT_TAG_WAIT_STATUS = 11,
 	JOB_REPORT_TAG_OUTCOME_KIND = 12,
 	JOB_REPORT_TAG_MESSAGE = 13,
-	JOB_REPORT_TAG_COUNT = 14,
+	JOB_REPORT_TAG_FAILURE_REASON = 14,
+	JOB_REPORT_TAG_COUNT = 15,
 };
 
 static inline void put_job_report_task(struct buffer *to, const char *value) { put_text(to, 1, value); }
@@ -341,6 +348,7 @@ static inline void put_job_report_peak_memory_bytes(struct buffer *to, uint64_t 
 static inline void put_job_report_wait_status(struct buffer *to, uint64_t value) { put_number(to, 11, value); }
 static inline void put_job_report_outcome_kind(struct buffer *to, uint64_t value) { if (value != 0) put_number(to, 12, value); }
 static inline void put_job_report_message(struct buffer *to, const char *value) { put_text(to, 13, value); }
+static inline void put_job_report_failure_reason(struct buffer *to, uint64_t value) { put_number(to, 14, value); }
 
 #define JOB_FRAME_SOCKET "frames.sock"
 

@@ -27,7 +27,7 @@ enum {
 	NICE_OFFSET = 20,
 	REPORT_PATH_BYTES_MAX = 4000,
 	REPORT_KIND_COUNT = 6,
-	FAILURE_REASON_MAX = 7,
+	FAILURE_REASON_MAX = 8,
 };
 
 enum {
@@ -104,6 +104,7 @@ enum failure_reason {
 	FAILURE_BAD_REQUEST = 5,
 	FAILURE_SPAWN_FAILED = 6,
 	FAILURE_INCOHERENT = 7,
+	FAILURE_UNFORWARDABLE = 8,
 };
 
 enum endpoint_flag {

@@ -23,6 +23,7 @@ struct job_response {
 	char **argv; size_t argv_count;
 	char **environment; size_t environment_count;
 	bool is_node_granted;
+	bool has_withheld_input;
 	/* Owns the strings and arrays. */
 	struct arena arena;
 };
@@ -48,6 +49,7 @@ static inline void read_job_response_fields(struct field_reader *from, struct jo
 	case 13: to->argv[to->argv_count++] = get_field_string(from); break;
 	case 14: to->environment[to->environment_count++] = get_field_string(from); break;
 	case 16: if (is_number_field(from, UINT64_MAX)) { to->is_node_granted = read_u64(from->value.bytes) == 1; } break;
+	case 18: if (is_number_field(from, UINT64_MAX)) { to->has_withheld_input = read_u64(from->value.bytes) == 1; } break;
 	}
 }
 

@@ -37,6 +37,8 @@ export const failureReasons = {
    * A mismatch between the versions of the command's files that the remote node and the client see.
    */
   incoherent: 7,
+  /** A working directory that no other node can ever be given. */
+  unforwardable: 8,
 } as const;
 /** Why a command did not start. */
 export type FailureReason = keyof typeof failureReasons;

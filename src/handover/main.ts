@@ -20,7 +20,8 @@ try {
   const request = decodeRequest(readFileSync(0));
   if (!request.ok) throw new Error(request.reason);
   const own = readLaunch(process.pid);
-  const launch = { ...own, arguments: own.arguments.slice(-args.length) };
+  const { hasWithheldInput } = request.value;
+  const launch = { ...own, arguments: own.arguments.slice(-args.length), hasWithheldInput };
   await handOver(node, request.value, launch, quiet ? undefined : report);
 } catch (error) {
   logIfHandoverBug(error);

@@ -38,7 +38,7 @@ export async function submitDetachedJob(
   checkCaller(service, { pid, pidNamespace });
   // A process submits only one job, so its identity also identifies a repeated request.
   const key = [bootId, pidNamespace, pid, identifyProcess(pid)?.startTicks].join('-');
-  const launch = readLaunch(pid);
+  const launch = { ...readLaunch(pid), hasWithheldInput: request.hasWithheldInput };
   const notice = await validateExclusions(request, launch);
   const dependency = await resolveAfter(request, launch, (query) => queryJobs(service, query));
   const { launch: admitted, buildNode } =

@@ -24,6 +24,7 @@ export function buildLaunch(service: Service, { job, task }: JobTask): JobRespon
     id: formatTaskId({ job, task }),
     ageMs: Math.max(0, Date.now() - job.submittedMs),
     logSegment: listLogSegments(task.number).at(-1),
+    hasWithheldInput: launch.hasWithheldInput,
     hasChannel: launch.script !== undefined,
     isNodeGranted: task.grant !== undefined && job.constraints.only.length === 0,
     umask: launch.umask,

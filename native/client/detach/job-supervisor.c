@@ -64,6 +64,8 @@ static void send_report(void)
 		put_job_report_wait_status(&report, (uint64_t)client_status);
 		put_job_report_outcome_kind(&report, shared->outcome.kind);
 		put_job_report_message(&report, shared->outcome.message);
+		if (shared->outcome.kind == OUTCOME_NOT_STARTED)
+			put_job_report_failure_reason(&report, (uint64_t)shared->outcome.value);
 	}
 	send_to_job_service(&service, FRAME_JOB_REPORT, &report);
 	buffer_free(&report);
@@ -173,6 +175,8 @@ static void set_up_client(void)
 		_exit(1);
 	if (launch.has_channel)
 		dup2(responses[0], STDIN_FILENO);
+	else if (launch.has_withheld_input && dup2(open_unreadable_input(), STDIN_FILENO) < 0)
+		_exit(EXIT_NOT_STARTED);
 	dup2(launch.has_channel ? requests[1] : output[1], STDOUT_FILENO);
 	dup2(output[1], STDERR_FILENO);
 	close_descriptors_except((int[]){STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}, 3);

@@ -34,14 +34,17 @@ _Noreturn static void exit_with_response(const struct options *options, const st
 	_exit((int)response->status);
 }
 
-void warn_of_ignored_input(const struct options *options)
+/*
+ * Returns whether stdin may have data, and then says that the job does not get it. Refusing the job would break
+ * `while read` loops.
+ */
+static bool withhold_input(const struct options *options)
 {
-	/* The probe's pipe must not take the place of a closed stdout. */
-	open_missing_standard_descriptors();
-	enum input_state input = probe_input();
+	enum input_state input = options->has_null_stdin ? INPUT_NONE : probe_input();
 	if (input == INPUT_PRESENT || (input == INPUT_POSSIBLE && !options->is_quiet))
-		print_diagnostic("a detached job ignores standard input; use --sh 'COMMAND <FILE', "
+		print_diagnostic("a detached job cannot read standard input; use --sh 'COMMAND <FILE', "
 		                 "or pass -n if it needs none");
+	return input != INPUT_NONE;
 }
 
 /* Becomes src/handover/main.ts, which reads the request from stdin. */
@@ -69,6 +72,7 @@ _Noreturn void submit_job(const struct options *options, char *argv[])
 		outcome_exit(&outcome);
 	open_missing_standard_descriptors();
 	build_submission(&request, options);
+	put_request_has_withheld_input(&request, withhold_input(options));
 	open_job_directory(PRIVATE_CREATE);
 	if (options->detach_node != NULL)
 		exec_handover(options, &request, argv);

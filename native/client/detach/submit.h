@@ -7,7 +7,4 @@
 /* Submits a job, prints its ID and exits. If the job is rejected, exits as dsh would without --detach. */
 _Noreturn void submit_job(const struct options *options, char *argv[]);
 
-/* Says that a detached job does not get stdin, if that may have data. Refusing would break `while read` loops. */
-void warn_of_ignored_input(const struct options *options);
-
 #endif

@@ -65,10 +65,13 @@ static void put_leftover_wait(struct buffer *buffer, const struct options *optio
 	/* This also covers the commands that a detached job starts. */
 	bool is_detached = getenv_nonempty("DSH_JOB_ID") != NULL;
 	/* Slurm ends a step as soon as its tasks have exited. */
-	if (options->is_slurm_step)
+	if (options->is_slurm_step) {
 		put_command_leftover_wait_ms(buffer, 0);
-	else if (options->should_queue || options->timeout_ms > 0 || is_detached || options->is_recipe)
+	} else if (options->should_queue || options->timeout_ms > 0 || is_detached || options->is_recipe) {
 		put_command_leftover_wait_ms(buffer, clamp_ms(options->grace_ms));
+		/* make sees only the status of a recipe's shell. */
+		put_command_needs_whole_output(buffer, !options->is_recipe);
+	}
 }
 
 void put_command_fields(struct buffer *buffer, struct request *request, const char *directory)
@@ -81,6 +84,7 @@ void put_command_fields(struct buffer *buffer, struct request *request, const ch
 	put_command_terminals(buffer, request->stdio->terminals);
 	put_command_closed(buffer, request->stdio->closed);
 	put_command_has_input_ended(buffer, request->stdio->has_input_ended);
+	put_command_has_unreadable_input(buffer, request->stdio->has_unreadable_input);
 	put_command_null_devices(buffer, request->stdio->null_devices);
 	put_command_has_merged_output(buffer, request->stdio->has_merged_output);
 	if (request->stdio->input_file.is_present)

@@ -60,7 +60,8 @@ static void inspect_input(struct stdio_setup *stdio, const struct options *optio
 	input_file_inspect(&stdio->input_file, STDIN_FILENO, status);
 	stdio->has_input_ended =
 		S_ISFIFO(status->st_mode) && poll(&input, 1, 0) == 1 && input.revents == POLLHUP;
-	if (!stdio->has_input_ended)
+	stdio->has_unreadable_input = S_ISSOCK(status->st_mode) && is_unreadable_input(STDIN_FILENO);
+	if (!stdio->has_input_ended && !stdio->has_unreadable_input)
 		inspect_standard_input(&stdio->inherited, status, options);
 }
 

@@ -25,6 +25,8 @@ struct stdio_setup {
 	bool has_merged_output;
 	/* True if stdin is an empty pipe without a writer. */
 	bool has_input_ended;
+	/* True if stdin is that of a detached job which must not be read. */
+	bool has_unreadable_input;
 	/* The first descriptor that is connected to a local terminal, or -1. */
 	int local_terminal;
 	struct input_file input_file;

@@ -22,7 +22,8 @@ static void open_input(struct streams *streams)
 	bool is_keyboard = descriptor_mask_has(stdio->terminals, STDIN_FILENO) &&
 	                   streams->terminal->supplies_typed_input;
 	source_init(input, -1, CLIENT_JOB, STDIN_FILENO);
-	if (is_keyboard || stdio->has_input_ended || has_standard_input(&stdio->inherited) ||
+	if (is_keyboard || stdio->has_input_ended || stdio->has_unreadable_input ||
+	    has_standard_input(&stdio->inherited) ||
 	    descriptor_mask_has(stdio->null_devices | stdio->closed, STDIN_FILENO))
 		return;
 	input->descriptor = stdio_reopen(STDIN_FILENO, &input->kind);

@@ -53,6 +53,8 @@ struct command {
 	char **login_environment; size_t login_environment_count;
 	uint32_t leftover_wait_ms; bool has_leftover_wait_ms;
 	bool spools_output;
+	bool has_unreadable_input;
+	bool needs_whole_output;
 	/* Owns the strings and arrays. */
 	struct arena arena;
 };
@@ -118,6 +120,8 @@ static inline void read_command_fields(struct field_reader *from, struct command
 	case 48: to->login_environment[to->login_environment_count++] = get_field_string(from); break;
 	case 49: if (is_number_field(from, 4294967295)) { to->leftover_wait_ms = (uint32_t)read_u64(from->value.bytes); to->has_leftover_wait_ms = true; } break;
 	case 50: if (is_number_field(from, UINT64_MAX)) { to->spools_output = read_u64(from->value.bytes) == 1; } break;
+	case 51: if (is_number_field(from, UINT64_MAX)) { to->has_unreadable_input = read_u64(from->value.bytes) == 1; } break;
+	case 52: if (is_number_field(from, UINT64_MAX)) { to->needs_whole_output = read_u64(from->value.bytes) == 1; } break;
 	}
 }
 

@@ -108,7 +108,10 @@ bool endpoints_open(struct endpoints *ends, const struct command *command)
 			continue;
 		if (command->terminals & bit)
 			ends->command[descriptor] = ends->slave;
-		else if (descriptor == STDERR_FILENO && command->has_merged_output)
+		else if (descriptor == STDIN_FILENO && command->has_unreadable_input) {
+			if ((ends->command[descriptor] = open_unreadable_input()) < 0)
+				return false;
+		} else if (descriptor == STDERR_FILENO && command->has_merged_output)
 			ends->command[descriptor] = duplicate_above_stderr(ends->command[STDOUT_FILENO]);
 		else if (!open_pipe(ends, descriptor))
 			return false;

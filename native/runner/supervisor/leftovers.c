@@ -94,6 +94,13 @@ static struct descendants list_leftovers(const struct supervisor *self, enum sel
 	return list;
 }
 
+static bool is_output_held(const struct supervisor *self)
+{
+	struct descendants list = list_leftovers(self, AWAITED_LEFTOVERS);
+	free(list.pids);
+	return list.count > 0;
+}
+
 /* Formats the result of list_leftovers as `sort (41), xz (42)`. Returns false if there are none. */
 static bool name_leftovers(const struct supervisor *self, enum selection selection, char names[NAMES_BYTES])
 {
@@ -183,6 +190,8 @@ bool continue_leftover_wait(struct supervisor *self)
 		return false;
 	if (has_time && is_early)
 		return true;
+	if (self->command->needs_whole_output && self->tree.status == 0 && is_output_held(self))
+		self->tree.status = W_EXITCODE(EXIT_INCOHERENT, 0);
 	terminate_leftovers(self, "; " LEFTOVERS_ADVICE);
 	return false;
 }

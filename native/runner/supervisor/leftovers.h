@@ -5,7 +5,7 @@
  * - As with ssh, the job lasts while a leftover holds the command's stdout or stderr. With a terminal, only the
  *   command's process group counts, because an interactive shell's background jobs hold that terminal too.
  * - The other leftovers keep running, unless the command has a `leftover_wait_ms`. That bounds the wait, and all
- *   leftovers are terminated afterward.
+ *   leftovers are terminated afterward. If one still held the output, `needs_whole_output` makes that a failure.
  * - A signal that would have ended the command ends its leftovers, and becomes the job's status.
  */
 #ifndef DSH_LEFTOVERS_H

@@ -41,6 +41,9 @@ interface TargetNode {
   readonly sharing: FilesystemSharing;
 }
 
+/** The error for a working directory whose path rules out file forwarding. */
+export class UnforwardableError extends Error {}
+
 /**
  * Makes the caller's files available on the node. This uses file forwarding, unless the files are
  * all on shared filesystems. Rejects with the reason if the files cannot be made available.
@@ -109,10 +112,10 @@ function checkForwardable({ directory }: JobRequest, sharing: FilesystemSharing)
   // The file server reads one control command per line, so a newline in the path would inject a
   // second command.
   if (directory.includes('\n')) {
-    throw new Error('the path of your working directory contains a newline');
+    throw new UnforwardableError('the path of your working directory contains a newline');
   }
   if (isInRunOrDevShm(directory) && !isShared(sharing, directory)) {
-    throw new Error(
+    throw new UnforwardableError(
       `${directory} is node-local and cannot be forwarded; change to another directory`,
     );
   }

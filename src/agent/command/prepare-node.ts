@@ -10,7 +10,7 @@ import { SHORT_LEASE_MS } from '../transport/leases.ts';
 import type { SshTarget } from '../transport/ssh.ts';
 import type { RunnerPlacement } from '../../core/command/placement.ts';
 import type { CommandFiles } from '../filesystem/session/command-files.ts';
-import { prepareFiles } from './prepare-files.ts';
+import { prepareFiles, UnforwardableError } from './prepare-files.ts';
 import type { FilesystemSharing } from '../filesystem/mounts/shared-filesystems.ts';
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { planInputFile } from '../filesystem/input-file.ts';
@@ -121,6 +121,7 @@ export async function prepareRemoteNode(
 
   const preparation = prepareFiles(invocation, { node: placement.node, channel, sharing });
   const files = await giveUpInOutage(channel, preparation).catch(returnError);
+  if (files instanceof UnforwardableError) return { kind: 'unforwardable', reason: files.message };
   if (files instanceof Error) {
     const kind = channel.isConnected() ? 'files-unavailable' : 'unreachable';
     const isNotInstalled = files.cause instanceof ForwardingError && files.cause.isNotInstalled;

@@ -160,7 +160,7 @@ function addDetachOptions(dsh: Command): void {
       '--detach [NODE]',
       `run in the background and print the job ID; with NODE, hand a snapshot of the project over to that node
 
-The job has no standard input and no terminal, and continues after you log out. If input is redirected to dsh, it stays unread, and dsh says so unless you pass \`-n\`. Pass its ID, such as \`41\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, a running job pauses at its next file access while the local node is suspended, and is lost if that node is shut down; a pending job survives a reboot.
+The job has no standard input and no terminal, and continues after you log out. If input is redirected to dsh, it stays unread, and the job gets an error if it tries to read it. With \`-n\`, its input is empty. Pass its ID, such as \`41\`, to \`dshctl logs\`, \`wait\`, \`kill\` or \`rerun\`. Without NODE, a running job pauses at its next file access while the local node is suspended, and is lost if that node is shut down; a pending job survives a reboot.
 
 With NODE, dsh copies the project and the active conda environment or virtualenv to NODE, and the job needs nothing more from the local node. It runs on NODE and the other nodes that NODE can reach, with NODE's system software and login environment. NODE may also be any other ssh destination, which then queues and runs the job itself. \`dshctl fetch\` copies the results to \`dsh-results\` in the project. With \`--after\`, the job runs in the snapshot of the job that it waits for.`,
     )

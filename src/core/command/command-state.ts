@@ -103,11 +103,12 @@ export interface StartFailure {
    * The kind of failure:
    * - `unreachable`: no channel to the node could be opened.
    * - `files-unavailable`: the node cannot access the caller's files.
+   * - `unforwardable`: the node needs the caller's files, and their path rules out forwarding.
    * - `rejected`: another job has locked the CPUs, memory or GPUs without the daemon's knowledge, or
    *   the command arrived too late.
    * - `untrusted`: the host may not have the caller's files. No fallback hides that mistake.
    */
-  readonly kind: 'unreachable' | 'files-unavailable' | 'rejected' | 'untrusted';
+  readonly kind: 'unreachable' | 'files-unavailable' | 'unforwardable' | 'rejected' | 'untrusted';
   readonly reason: string;
   /** Set if no other node may be tried, because the cause is on the caller's side. */
   readonly isFinal?: boolean;

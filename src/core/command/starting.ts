@@ -28,6 +28,7 @@ const failureReasonsByKind = {
   unreachable: 'no-node',
   rejected: 'no-node',
   'files-unavailable': 'no-directory',
+  unforwardable: 'unforwardable',
   untrusted: 'bad-request',
 } as const;
 

@@ -43,7 +43,8 @@ export function finishAttempt(
     };
   }
 
-  const mayStartLater = result.kind === 'not-started' && result.status === exitStatuses.notStarted;
+  const mayStartLater =
+    result.kind === 'not-started' && result.status === exitStatuses.notStarted && !result.isFinal;
   const isUrgent = job.constraints.wait?.limitMs !== undefined || job.batch?.owner;
   if (!mayStartLater || isUrgent || task.node || failedStarts === FAILED_STARTS_MAX) return task;
   const atMs = nowMs + retryDelayMs * 2 ** failedStarts;

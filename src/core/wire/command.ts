@@ -178,6 +178,10 @@ export const commandFields = {
   leftoverWaitMs: { tag: 49, type: 'number', max: UINT32_MAX },
   /** Set if the command's output is stored on the node during an outage (`native/runner/job/spooling.h`). */
   spoolsOutput: { tag: 50, type: 'flag' },
+  /** Whether reading stdin must fail, because a detached job did not get the input meant for it. */
+  hasUnreadableInput: { tag: 51, type: 'flag' },
+  /** Whether status 0 becomes 122 if a process still holds the output after `leftoverWaitMs`. */
+  needsWholeOutput: { tag: 52, type: 'flag' },
 } as const satisfies FieldTable;
 
 /** Decodes the payload of START. */

@@ -13,6 +13,7 @@
  * in `OUTCOME_VARIABLE` before it exits. Only the first report counts, because a child that cannot
  * execute the command reports that before its parent reports the child's exit.
  */
+import { failureReasons } from '../outcome.ts';
 import type { Result } from '../result.ts';
 import {
   createFieldDecoder,
@@ -56,6 +57,8 @@ export const jobReportFields = {
   outcomeKind: { tag: 12, type: 'number', default: 0 },
   /** The client's error message. */
   message: { tag: 13, type: 'text', default: '' },
+  /** One of `failureReasons`, if the command has not started. */
+  failureReason: { tag: 14, type: 'number' },
 } as const satisfies FieldTable;
 
 /** The fields of JOB_RESPONSE. Those from `ageMs` on make up the launch. */
@@ -87,6 +90,8 @@ export const jobResponseFields = {
   environment: { tag: 14, type: 'string', isRepeated: true },
   /** Whether the job service has chosen the node (see `requestFields.isNodeGranted`). */
   isNodeGranted: { tag: 16, type: 'flag' },
+  /** As in `Launch`. */
+  hasWithheldInput: { tag: 18, type: 'flag' },
 } as const satisfies FieldTable;
 
 /** The contents of a JOB_RESPONSE. */
@@ -94,6 +99,9 @@ export type JobResponse = FieldInputs<typeof jobResponseFields>;
 /** A decoded JOB_REPORT, with a result once the attempt has ended. */
 export type SupervisorReport = ReportFields & { readonly result: AttemptResult | undefined };
 type ReportFields = FieldValues<typeof jobReportFields>;
+
+/** The reasons that lie in the request itself, so that a later start would fail too. */
+const FINAL_FAILURES = ['bad-request', 'unforwardable'] as const;
 
 const decodeReportFields = createFieldDecoder(jobReportFields);
 
@@ -109,13 +117,19 @@ export function toResult({
   waitStatus,
   outcomeKind,
   message,
-}: Pick<ReportFields, 'waitStatus' | 'outcomeKind' | 'message'>): AttemptResult | undefined {
+  failureReason,
+}: Pick<ReportFields, 'waitStatus' | 'outcomeKind' | 'message'> & Partial<ReportFields>):
+  | AttemptResult
+  | undefined {
   if (waitStatus === undefined) return undefined;
   // These are WTERMSIG and WEXITSTATUS of waitpid(2).
   const signal = waitStatus & 0x7f;
   const status = waitStatus >> 8;
   if (signal !== 0) return { kind: 'killed', status: 128 + signal };
-  if (outcomeKind === outcomeKinds.notStarted) return { kind: 'not-started', status, message };
+  if (outcomeKind === outcomeKinds.notStarted) {
+    const isFinal = FINAL_FAILURES.some((name) => failureReasons[name] === failureReason);
+    return { kind: 'not-started', status, message, ...(isFinal && { isFinal }) };
+  }
   if (outcomeKind === outcomeKinds.lost) return { kind: 'lost', status, message };
   return { kind: outcomeKind === outcomeKinds.timedOut ? 'timed-out' : 'exited', status };
 }

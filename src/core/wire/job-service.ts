@@ -34,6 +34,8 @@ export interface AttemptResult {
   /** The exit status as a shell reports it. */
   readonly status: number;
   readonly message?: string | undefined;
+  /** Set if the command has not started, and never can. */
+  readonly isFinal?: boolean;
 }
 
 /** The maximum length of a request line, which may contain a batch script. */
@@ -102,6 +104,8 @@ const launchSchema = v.object({
   /** The soft and hard value of each resource limit, in the kernel's order; -1 means unlimited. */
   limits: v.array(v.tuple([v.number(), v.number()])),
   script: v.optional(v.string()),
+  /** Whether input was redirected to the submitter. Reading stdin then fails in the job. */
+  hasWithheldInput: v.optional(v.boolean()),
   /** Whether the environment has been erased, so that the job cannot run again. */
   isErased: v.optional(v.boolean()),
 });

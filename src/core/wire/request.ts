@@ -157,6 +157,8 @@ export const requestFields = {
   /** The parts of `exclude` that come from `-x`, and from DSH_EXCLUDE (`placement/exclusions.ts`). */
   excludeOptions: { tag: 117, type: 'text', isRepeated: true },
   excludeVariable: { tag: 118, type: 'text' },
+  /** Whether the stdin of `dsh --detach` may have data, which the job does not get. */
+  hasWithheldInput: { tag: 119, type: 'flag' },
 } as const satisfies FieldTable;
 
 /**

@@ -52,12 +52,15 @@ END
 
   test('a bounded command leaves nothing behind, and says so even with -q', async () => {
     const script = `export DSH_GRACE=0.3; job='sleep 1000 &'
-      count() { echo $(grep -c 'terminating .*left running: sleep' log) $(ssh $node pgrep -cxu anna sleep); }
+      count() { echo $1 $(grep -c 'terminating .*left running: sleep' log) $(ssh $node pgrep -cxu anna sleep); }
       for node in h1 h2; do
-        for option in '--cpus 1' '--timeout 1h'; do dsh -qH $node $option --sh "$job" 2>log; count; done
-        id=$(dsh -q --detach -H $node --sh "$job"); dshctl wait $id; dshctl logs $id >log; count
+        for option in '--cpus 1' '--timeout 1h'; do dsh -qH $node $option --sh "$job" 2>log; count $?; done
+        id=$(dsh -q --detach -H $node --sh "$job"); dshctl wait $id 2>/dev/null; status=$?
+        dshctl logs $id >log; count $status
+        dsh -qH $node --cpus 1 --sh 'sleep 1000 >/dev/null 2>&1 &' 2>log; count $?
       done`;
-    expect(await check(script)).toBe('1 0\n'.repeat(6).trim());
+    const statuses = ['122 1 0', '122 1 0', '122 1 0', '0 1 0'];
+    expect((await run(script)).stdout.trim().split('\n')).toEqual([...statuses, ...statuses]);
   });
 
   test("reading a node's login environment leaves none of its profile's processes", async () => {

@@ -63,13 +63,25 @@ export default function defineTests(lab: OutageLab): void {
     expect(await lab.check(script)).toBe('eof\nunlocked');
   });
 
-  test('a detached job says that it ignores input, and leaves it unread', async () => {
+  test('a detached job says that it gets no input, and leaves it unread', async () => {
     const script = `PATH=$(dirname $(readlink -f $(which dshctl)))/slurm:$PATH; echo data >in; mkfifo idle
-      count() { (mkdir -p ~/empty; cd ~/empty; $submit true) 2>&1 >>ids | grep -c 'ignores standard input'; }
+      count() { (mkdir -p ~/empty; cd ~/empty; $submit true) 2>&1 >>ids | grep -c 'job.* standard input'; }
       for submit in 'dsh --detach' 'dsh --detach=h2 --no-mount' 'sbatch -o /dev/null --wrap'; do
         echo $({ count; cat; } <in; { count; cat; } <<<text; count <>idle; : | { cat; count; })
       done
       submit='dsh -q --detach' count <in; submit='dsh -n --detach' count <in; wc -l <ids`;
     expect((await lab.run(script)).stdout).toBe(`${'1 data 1 text 1 0\n'.repeat(3)}1\n0\n14\n`);
+  });
+
+  test('a detached job that reads withheld input fails, and others do not', async () => {
+    const script = `mkdir -p ~/reader; cd ~/reader; seq 3 >../in
+      outcome() { dshctl wait $("$@" 2>/dev/null) >/dev/null 2>&1 && echo ok || echo failed; }
+      for options in '--detach -H h1' '--detach -H h2' '--detach=h2 --no-mount'; do
+        echo $(outcome dsh $options sort <../in; outcome dsh $options cat /dev/stdin <../in
+          outcome dsh -n $options sort <../in; outcome dsh $options sort </dev/null
+          while read n; do outcome dsh $options echo $n; done <../in)
+      done
+      outcome dsh --detach -H h1 dsh -H h2 sort <../in`;
+    expect(await lab.check(script)).toBe(`${'failed failed ok ok ok ok ok\n'.repeat(3)}failed`);
   });
 }

@@ -49,6 +49,18 @@ export default function defineTests(lab: ServiceLab): void {
     },
   );
 
+  test('sbatch keeps the status of a script whose output was still held', async () => {
+    const script = `DSH_GRACE=0.3; export DSH_GRACE; dshctl wait $(submit -w h2 --wrap 'sleep 1000 &'); echo $?`;
+    expect((await lab.run(script)).stdout).toBe('0\n');
+  });
+
+  test('a job that can never start fails at once', async () => {
+    const script = `mkdir $'a\\nb'; cd a?b; id=$(dsh --detach -H h2 true); timeout 100 dshctl wait $id; echo $?`;
+    const { stdout, stderr } = await lab.run(script);
+    expect(stdout, stderr).toBe('125\n');
+    expect(stderr).toContain('contains a newline');
+  });
+
   test("a job's log says when its leftover processes are terminated", async () => {
     const { stdout } = await lab.run(`count() { dshctl logs -f $1 | grep -c 'has left running'; }
       export DSH_GRACE=0.3
