@@ -1,8 +1,15 @@
 # shellcheck shell=sh disable=SC2154
-# The functions that delete the directory $storage (src/installation/node-storage.ts).
+# The functions that measure and delete the directory $storage (src/installation/node-storage.ts).
 
 set -e
 trash=$storage.deleted
+
+# Prints `dsh-usage`, the size in KiB and the time of the last change, if the storage exists.
+measure_storage() {
+  [ -e "$storage" ] || return 0
+  size=$(du -sk "$storage" 2>/dev/null | cut -f 1)
+  echo "dsh-usage $size $(find "$storage" -printf '%C@\n' 2>/dev/null | sort -n | tail -n 1)"
+}
 
 # Keeps commands from starting in the storage, and fails if one is still using it after this many seconds.
 lock_storage() {

@@ -11,6 +11,12 @@ export function durationMs(text: string): number {
   return parseDurationMs(text) ?? reject('seconds such as 5 or 1.5, or 2m, 1h, up to 24d');
 }
 
+/** Parses an age into milliseconds. It needs a unit, because `30` would select nearly everything. */
+export function ageMs(text: string): number {
+  const ms = /[a-z]$/.test(text) ? parseDurationMs(text, Infinity) : undefined;
+  return ms ?? reject('a duration with a unit, such as 12h or 30d');
+}
+
 /** Returns a parser for decimal integers from `min` to `max`, inclusive. */
 export function integer(min: number, max: number): (text: string) => number {
   return (text) => {

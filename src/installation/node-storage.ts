@@ -10,7 +10,7 @@
  * `--sync` is called a workspace, and has `dsh-workspaces` in place of `dsh-storage`.
  */
 import { hostname } from 'node:os';
-import { quoteForShell } from '../core/text/shell-command.ts';
+import { formatSuggestion } from '../core/text/shell-command.ts';
 import { readMachineId } from './membership.ts';
 import { isWithin } from '../core/text/path.ts';
 
@@ -30,9 +30,9 @@ export function deriveStorageId(path: string): string {
   return createHash('sha256').update(key).digest('hex').slice(0, 16);
 }
 
-/** Returns the advice on how to delete a storage, which also says where it is. */
-export function describeRemoval(destination: string, directory: string): string {
-  return `to delete it, run dshctl clean ${quoteForShell(`${destination}:${directory}`)}`;
+/** Returns the advice on how to delete the storage that `HOST:DIR` names. */
+export function describeRemoval(name: string): string {
+  return `to delete it, run ${formatSuggestion(['dshctl', 'clean', name])}`;
 }
 
 /** Returns whether a path on a node has the form of a workspace. */

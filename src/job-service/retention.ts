@@ -1,7 +1,7 @@
 /** Erases the environments of old jobs, which may hold secrets. Only the user deletes a log. */
 import { writeFileSync } from 'node:fs';
 import * as v from 'valibot';
-import { parseDependency } from '../core/detached/dependencies.ts';
+import { explainNeed, listPrerequisites } from '../core/detached/deletion.ts';
 import { findTasks, formatId, isTaskFinished, type Job, listTasks } from '../core/detached/job.ts';
 import { getLogDirectory } from '../clients/jobs/job-log.ts';
 import { privatePaths } from '../installation/private-directory.ts';
@@ -22,7 +22,7 @@ export function removeExpired(store: JobStore, nowMs: number): void {
   store.commit();
   const expired = store.listFinishedBetween(readCache(v.number(), path) ?? 0, cutoffMs);
   if (expired.length > 0) {
-    const needed = listPrerequisites(store);
+    const needed = listPrerequisites(store.listUnfinished(), store.find);
     const isKept = (job: Job): boolean =>
       needed.has(job) || job.tasks.some(({ logBytes = 0 }) => logBytes > 0);
     eraseEnvironments(store, expired.filter(isKept).map(formatId));
@@ -40,14 +40,6 @@ export function removeExpired(store: JobStore, nowMs: number): void {
   store.eraseDeleted();
 }
 
-/** Returns the jobs for which an unfinished one waits. */
-function listPrerequisites(store: JobStore): Set<Job | undefined> {
-  const conditions = store
-    .listUnfinished()
-    .flatMap(({ dependency }) => parseDependency(dependency)!);
-  return new Set(conditions.map(({ jobId }) => store.find(Number(jobId.split('_')[0]))));
-}
-
 /**
  * Deletes a job and its logs at the user's request.
  *
@@ -57,10 +49,8 @@ export function deleteJob(store: JobStore, id: string): void {
   const job = store.find(Number(id));
   if (!job) throw new Error(`you have no detached job ${id}`);
   if (job.id !== Number(id)) throw new Error(`job ${id} is a task of the array ${job.id}`);
-  if (!job.tasks.every(isTaskFinished)) {
-    throw new Error(`job ${id} has not finished; wait for it or cancel it first`);
-  }
-  if (listPrerequisites(store).has(job)) throw new Error(`another job still waits for job ${id}`);
+  const need = explainNeed(job, listPrerequisites(store.listUnfinished(), store.find));
+  if (need) throw new Error(need);
   removeJobs(store, [job]);
   store.eraseDeleted();
 }

@@ -1,5 +1,4 @@
 /** Follows running attempts through their supervisors' reports, and signals them. */
-import { statSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import {
   findTasks,
@@ -26,7 +25,7 @@ import {
   type JobSignal,
   SIGNAL_KEY,
 } from '../core/wire/job-service.ts';
-import { getLogDirectory, listLogSegments } from '../clients/jobs/job-log.ts';
+import { measureLog } from '../clients/jobs/job-log.ts';
 import { readBootId } from '../os/boot-id.ts';
 import {
   identifyProcess,
@@ -138,12 +137,6 @@ function finish(service: Service, { job, task }: JobTask, result: AttemptResult)
   endDispatch(service, number);
   service.channels.get(number)?.destroy();
   service.channels.delete(number);
-}
-
-function measureLog(number: number): number {
-  return listLogSegments(number)
-    .map((segment) => statSync(`${getLogDirectory(number)}/${segment}`, { throwIfNoEntry: false }))
-    .reduce((sum, stats) => sum + (stats?.size ?? 0), 0);
 }
 
 /** Ends the attempts whose supervisor has died, and cancels the jobs whose srun has. */

@@ -1,7 +1,7 @@
 /** Finds the project and its workspace, and runs one half of `synchronize.ts` on them. */
 import { dirname, join, relative, resolve } from 'node:path';
 import { isWithin } from '../core/text/path.ts';
-import { quoteForShell } from '../core/text/shell-command.ts';
+import { formatSuggestion } from '../core/text/shell-command.ts';
 import { createAccessCheck } from '../export-policy/path-access.ts';
 import { recordDataHome } from '../installation/data-home.ts';
 import { isWorkspace } from '../installation/node-storage.ts';
@@ -142,7 +142,7 @@ async function reportLocation(
     dataHome === '' || isWithin(resolve(directory), resolve(dataHome, 'dsh-workspaces'));
   const notice = isInDataHome
     ? await recordDataHome(destination, dataHome)
-    : `the workspace stays in ${directory}, although XDG_DATA_HOME is ${dataHome}; to move it, run dshctl clean ${quoteForShell(`${destination}:${directory}`)}, and the next command creates it there`;
+    : `the workspace stays in ${directory}, although XDG_DATA_HOME is ${dataHome}; to move it, run ${formatSuggestion(['dshctl', 'clean', `${destination}:${directory}`])}, and the next command creates it there`;
   if (notice) report('notice', notice);
 }
 

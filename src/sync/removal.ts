@@ -3,15 +3,23 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
+import { formatSize } from '../core/text/quantity.ts';
 import { buildHostScript } from '../installation/installation.ts';
-import { findLastRoot, findProject, type Project } from '../project/copy/identity.ts';
+import { hasDisposableName, MARKER_NAMES } from '../project/copy/disposable.ts';
+import {
+  findLastRoot,
+  findProject,
+  type Project,
+  readDecisions,
+} from '../project/copy/identity.ts';
+import { createPathFilter } from '../project/copy/path-filter.ts';
 import { suggestSyncCommand } from '../project/copy/workspace-command.ts';
 import { findRejection } from '../project/files/base.ts';
 import { readDigest } from '../project/files/digest.ts';
-import type { Entry } from '../project/files/entry.ts';
+import { type Entry, sumSizes } from '../project/files/entry.ts';
 import { isForbiddenName } from '../project/files/fetchable.ts';
 import { readReachableEntry } from '../project/files/listing.ts';
-import { isBytecode } from '../project/files/names.ts';
+import { isBytecode, listAllAncestors, listAncestors } from '../project/files/names.ts';
 import { removeAbandonedStaging } from '../project/receive/staging.ts';
 import type { FilteredLogin } from '../ssh/filtered-login.ts';
 import { removeListings } from './node/listing-cache.ts';
@@ -29,6 +37,15 @@ export interface StorageRemoval {
   readonly hasExisted: boolean;
   /** The path of the project's local trash, if it exists. */
   readonly keptTrash?: string | undefined;
+}
+
+/** A file on the node, and its local counterpart. */
+interface Copy {
+  /** The name relative to the project. */
+  readonly name: string;
+  readonly remote: Entry;
+  readonly local: Entry | undefined;
+  readonly isSaved: boolean;
 }
 
 /**
@@ -57,8 +74,7 @@ export async function removeWorkspace(
   isForced: boolean,
 ): Promise<StorageRemoval> {
   using shell = await startShellSession(login);
-  const functions = buildHostScript(['workspace', 'remove-storage'], { storage });
-  const [lockPath] = await shell.run(`${functions}\n${LOCK}`);
+  const lockPath = await lockWorkspace(shell, storage);
   const { name, destination } = login.host;
   if (projectId !== undefined) removeListings(locateListingCache(destination, projectId));
   if (lockPath === undefined) {
@@ -66,8 +82,6 @@ export async function removeWorkspace(
     if (projectId !== undefined) forgetHost(projectId, destination);
     return { hasExisted: false };
   }
-  // Another path would select the record of another workspace.
-  if (dirname(lockPath) !== storage) throw new Error('the node reported a different workspace');
   return await withSyncRecord(lockPath, async (record) => {
     if (!isForced) await checkSaved(shell, name, storage, projectId, record);
     await shell.run('cd /; remove_storage');
@@ -82,7 +96,37 @@ export async function removeWorkspace(
   });
 }
 
-/** Throws if the workspace has a file without a local copy. */
+/** Returns why `removeWorkspace` would fail without force. Rejects only if the node cannot be reached. */
+export async function findWorkspaceObstacle(
+  login: FilteredLogin,
+  storage: string,
+  projectId: string | undefined,
+): Promise<string | undefined> {
+  using shell = await startShellSession(login);
+  try {
+    const lockPath = await lockWorkspace(shell, storage);
+    if (lockPath === undefined) return undefined;
+    await withSyncRecord(lockPath, (record) =>
+      checkSaved(shell, login.host.name, storage, projectId, record),
+    );
+    return undefined;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+/** Returns the path of the lock, or undefined if the workspace does not exist. Throws if it is in use. */
+async function lockWorkspace(shell: ShellSession, storage: string): Promise<string | undefined> {
+  const functions = buildHostScript(['workspace', 'remove-storage'], { storage });
+  const [lockPath] = await shell.run(`${functions}\n${LOCK}`);
+  // Another path would select the record of another workspace.
+  if (lockPath !== undefined && dirname(lockPath) !== storage) {
+    throw new Error('the node reported a different workspace');
+  }
+  return lockPath;
+}
+
+/** Throws if the workspace has a file without a local copy, unless that is disposable. */
 async function checkSaved(
   shell: ShellSession,
   node: string,
@@ -109,12 +153,19 @@ async function checkSaved(
   }
   const list = 'mkdir -p "$storage/files"; cd "$storage/files"; describe . -mindepth 1';
   const { entries } = parseDescription(await shell.run(list));
-  const files = [...entries.values()].filter(
-    ({ kind, name }) => kind !== 'directory' && !isBytecode(name),
-  );
-  const uncertain = files
-    .map((entry) => findCopy(project, record, entry))
-    .filter(({ isSaved }) => !isSaved);
+  const filter = createPathFilter(readDecisions(project));
+  const isMarked = (directory: string): boolean =>
+    directory.includes('/') && MARKER_NAMES.some((marker) => entries.has(`${directory}/${marker}`));
+  // A disposable file is a result like any other if it is copied.
+  const isExpendable = ({ name, remote }: Copy): boolean =>
+    isBytecode(name) ||
+    ((hasDisposableName(name) || listAncestors(remote.name).some(isMarked)) &&
+      !filter.isIncluded(name) &&
+      !record.base.common.has(name));
+  const copies = [...entries.values()]
+    .filter(({ kind }) => kind !== 'directory')
+    .map((entry) => findCopy(project, record, entry));
+  const uncertain = copies.filter((copy) => !copy.isSaved && !isExpendable(copy));
 
   const candidates = uncertain.filter(
     ({ remote, local }) => remote.kind === 'file' && local?.size === remote.size,
@@ -128,15 +179,30 @@ async function checkSaved(
     return !local || digest === undefined || digest !== readDigest(project.root, local);
   });
   if (unsaved.length === 0) return;
-  const names = formatNames(unsaved.map(({ name }) => name));
+  const names = describeUnsaved(unsaved, copies);
   const command = suggestSyncCommand(projectId, node, '--include', 'PATH', 'true');
   throw new Error(
     `only the node has this version of ${names}; get what you need with ${command}, and then pass --force`,
   );
 }
 
+/** Names files by their highest directory that has no saved file, with its size, the largest first. */
+function describeUnsaved(unsaved: readonly Copy[], all: readonly Copy[]): string {
+  const parents = listAllAncestors(all.filter(({ isSaved }) => isSaved).map(({ name }) => name));
+  const groups = Map.groupBy(unsaved, ({ name }) => {
+    const top = listAncestors(name).find((each) => each !== '..' && !parents.has(each));
+    return top === undefined ? name : `${top}/`;
+  });
+  const sizes = [...groups].map(([name, group]) => ({
+    name,
+    bytes: sumSizes(group.map(({ remote }) => remote)),
+  }));
+  sizes.sort((one, other) => other.bytes - one.bytes);
+  return formatNames(sizes.map(({ name, bytes }) => `${name} (${formatSize(bytes)})`));
+}
+
 /** Finds the local copy of a node's file. A version that has reached the caller is saved, as long as the local file is still there. */
-function findCopy(project: Project, record: SyncRecord, remote: Entry) {
+function findCopy(project: Project, record: SyncRecord, remote: Entry): Copy {
   const top = listCopyNames(project.id).find((each) => remote.name.startsWith(`${each}/`));
   const name = top === undefined ? `../${remote.name}` : remote.name.slice(top.length + 1);
   const read = (root: string) =>

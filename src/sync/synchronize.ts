@@ -152,13 +152,10 @@ export function collectResults(
   });
 }
 
-function announceWorkspace(
-  { peer, lockPath }: Workspace,
-  { files, report }: SendableProject,
-): void {
+function announceWorkspace({ peer }: Workspace, { files, report }: SendableProject): void {
   const { name, destination } = peer.host;
   const size = formatSize(sumSizes(files.entries));
-  const removal = describeRemoval(destination, dirname(lockPath));
+  const removal = describeRemoval(`${destination}:.`);
   report('notice', `copying ${files.root} (${size}) to a workspace on ${name}; ${removal}`);
 }
 

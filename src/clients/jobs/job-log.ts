@@ -1,4 +1,5 @@
 /** Locates the segments of a task's log, which `native/client/detach/job-log.h` describes. */
+import { statSync } from 'node:fs';
 import { privatePaths } from '../../installation/private-directory.ts';
 import { listNumericNames } from '../../os/read-files.ts';
 
@@ -12,4 +13,11 @@ export function listLogSegments(taskNumber: number): number[] {
   return listNumericNames(getLogDirectory(taskNumber))
     .map(Number)
     .toSorted((a, b) => a - b);
+}
+
+/** Returns the size of a task's log. */
+export function measureLog(taskNumber: number): number {
+  return listLogSegments(taskNumber)
+    .map((each) => statSync(`${getLogDirectory(taskNumber)}/${each}`, { throwIfNoEntry: false }))
+    .reduce((sum, stats) => sum + (stats?.size ?? 0), 0);
 }

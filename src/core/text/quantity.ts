@@ -50,7 +50,7 @@ export const DURATION_MS_MAX = 2 ** 31 - 1;
  * Parses a duration into milliseconds: `5`, `1.5`, `2m` or `1h` as for timeout(1), and `500ms` or
  * `1h30m` as `formatDuration` prints them. Returns undefined for any other text.
  */
-export function parseDurationMs(text: string): number | undefined {
+export function parseDurationMs(text: string, msMax = DURATION_MS_MAX): number | undefined {
   const parts = [...text.matchAll(durationPart)];
   const isFullMatch = text !== '' && parts.map(([part]) => part).join('') === text;
   const lacksUnit = parts.length > 1 && parts.some(([, , unit]) => unit === '');
@@ -60,7 +60,7 @@ export function parseDurationMs(text: string): number | undefined {
   for (const [, count, unit] of parts) {
     ms += Math.ceil(Number(count) * unitMs[unit as keyof typeof unitMs]);
   }
-  return ms <= DURATION_MS_MAX ? ms : undefined;
+  return ms <= msMax ? ms : undefined;
 }
 
 /**

@@ -4,3 +4,8 @@
 export function findSnapshotStore(path: string): string | undefined {
   return /^(\/.+)\/jobs\/[\da-f]{12}-[^/]+\/project\/[^/]+$/.exec(path)?.[1];
 }
+
+/** Returns whether a path is the copy of a project, or lies below one. */
+export function isInSnapshot(path: string): boolean {
+  return /\/jobs\/[\da-f]{12}-[^/]+\/project\/[^/]/.test(path);
+}

@@ -1,5 +1,6 @@
 /** Defines the commands for jobs that were handed over with `dsh --detach=NODE`. */
 import type { Command } from '@commander-js/extra-typings';
+import { ageMs } from '../../cli/option-values.ts';
 import { formatExamples } from '../../cli/program.ts';
 import { jsonOption } from './options.ts';
 
@@ -66,9 +67,23 @@ function defineClean(program: Command): void {
       '--force',
       'also delete unfetched results and commits, the files that only a workspace has, and the fetched files that a handed-over job has removed or shrunk',
     )
+    .option(
+      '--dry-run',
+      'delete nothing; list the size and last use of each item, and whether deleting it is safe\n\n' +
+        'Without arguments, this lists all snapshots, workspaces, storage, logs and trashes.',
+    )
+    .option(
+      '--older-than <DURATION>',
+      'select only what has not been used for DURATION, such as 30d\n\n' +
+        "Without arguments, this also deletes workspaces and logs. The storage of `--node-dir` and a project's trash stay.",
+      ageMs,
+    )
+    .addOption(jsonOption('{"items": [{"kind": ..., "name": ..., "isDeleted": ...}]}'))
     .addHelpText(
       'after',
       formatExamples(
+        ['See what dsh stores', 'dshctl clean --dry-run'],
+        ['Delete what is safe to delete, and a month old', 'dshctl clean --older-than 30d'],
         ['Discard a failed run', 'dshctl clean --force kepler:41'],
         ['Delete the storage of --node-dir target', 'dshctl clean kepler:target'],
       ),
@@ -77,6 +92,7 @@ function defineClean(program: Command): void {
       const { clean } = await import('../results/clean.ts');
       process.exitCode = await clean(jobs, options);
       const { printKeptStorage } = await import('../results/storage.ts');
-      if (jobs.length === 0) printKeptStorage();
+      const isPlain = !options.dryRun && !options.json && options.olderThan === undefined;
+      if (jobs.length === 0 && isPlain) printKeptStorage();
     });
 }

@@ -11,9 +11,21 @@ import { findRealPath } from '../../project/files/listing.ts';
 import { openFilteredLogin } from '../../ssh/filtered-login.ts';
 import { failureReason, type Host, runOnHost } from '../../ssh/remote-command.ts';
 import { type RemoteShell, splitRemoteShellCommand } from '../../ssh/shell-options.ts';
-import { removeWorkspace, type StorageRemoval } from '../../sync/removal.ts';
+import { findWorkspaceObstacle, removeWorkspace, type StorageRemoval } from '../../sync/removal.ts';
+import type { Inspection, Removal, StoredItem } from './stored-item.ts';
 
 type Storage = NonNullable<UsedHost['storage']>;
+
+/** A storage, and how to reach it. */
+interface Location {
+  readonly name: string;
+  readonly directory: string;
+  readonly host: Host;
+  readonly shell: RemoteShell;
+  readonly records: readonly UsedHost[];
+  /** The local path of --node-dir, or the ID of a workspace's project, if there is a record. */
+  readonly source: string | undefined;
+}
 
 /** The time limit for a deletion. It is long, because there may be millions of files. */
 const TIMEOUT_MS = 3_600_000;
@@ -23,14 +35,35 @@ export function isStorageName(argument: string): boolean {
   return argument.includes(':') && !/:[\d_]+$/.test(argument);
 }
 
+/** Returns each storage that this machine has used. That of --node-dir is deleted only by name. */
+export function listStorage(isForced: boolean): StoredItem[] {
+  const names = listUsedHosts().flatMap(({ destination, storage }) =>
+    storage ? `${destination}:${storage.directory}` : [],
+  );
+  return [...new Set(names.sort())].map((name) => {
+    const item = openStorage(name, isForced);
+    const lines = [`kept ${name}; ${describeRemoval(name)}`];
+    return item.kind === 'workspace'
+      ? item
+      : { ...item, remove: () => ({ isDeleted: false, lines }) };
+  });
+}
+
 /**
- * Deletes storage. `HOST:DIR` has the storage's own directory, or else the project or the DIR of
- * --node-dir if that is unambiguous.
- *
- * @throws If the storage is in use or does not exist, or like `removeWorkspace`.
+ * Returns the storage that `HOST:DIR` names. DIR is its own directory, or else the project or the DIR
+ * of --node-dir if that is unambiguous.
  */
-export async function removeStorage(argument: string, isForced: boolean): Promise<void> {
+export function openStorage(argument: string, isForced: boolean): StoredItem {
   const name = resolveStorageName(argument);
+  return {
+    kind: isWorkspace(parseStorageName(name)?.directory ?? '') ? 'workspace' : 'storage',
+    name,
+    inspect: () => inspectStorage(locateStorage(name)),
+    remove: () => removeStorage(locateStorage(name), isForced),
+  };
+}
+
+function locateStorage(name: string): Location {
   const parsed = parseStorageName(name);
   if (!parsed) throw new Error(`${name} is not dsh's storage; dshctl clean lists the valid names`);
   const { destination, directory } = parsed;
@@ -41,32 +74,53 @@ export async function removeStorage(argument: string, isForced: boolean): Promis
   const recordedShell = process.env['DSH_RSH'] ? undefined : records[0]?.remoteShell;
   const host = { name: destination, destination, isLocal: false };
   const shell = { argv: recordedShell ?? splitRemoteShellCommand(), timeoutMs: TIMEOUT_MS };
+  return { name, directory, host, shell, records, source: records[0]?.storage?.path };
+}
+
+async function inspectStorage(location: Location): Promise<Inspection> {
+  const { name, directory, host, shell, source } = location;
+  const output = await runStorageScript(location, 'measure_storage').catch((cause: Error) => {
+    throw new Error(`cannot inspect ${name}: ${cause.message}`, { cause });
+  });
+  const [, kibibytes = 0, seconds = 0] = /^dsh-usage (\d+) (\d+)/m.exec(output) ?? [];
+  const obstacle = isWorkspace(directory)
+    ? await findWorkspaceObstacle(await openFilteredLogin(host, shell), directory, source)
+    : `only the node has the files of ${source}`;
+  return { bytes: Number(kibibytes) * 1024, usedMs: Number(seconds) * 1000, obstacle };
+}
+
+/** @throws If the storage is in use or does not exist, or like `removeWorkspace`. */
+async function removeStorage(location: Location, isForced: boolean): Promise<Removal> {
+  const { name, directory, host, shell, records, source } = location;
   const removal = isWorkspace(directory)
     ? openFilteredLogin(host, shell).then((login) =>
-        removeWorkspace(login, directory, records[0]?.storage?.path, isForced),
+        removeWorkspace(login, directory, source, isForced),
       )
-    : removeMountedStorage(host, shell, directory);
+    : removeMountedStorage(location);
   const { hasExisted, keptTrash } = await removal.catch((cause: Error) => {
     throw new Error(`cannot delete ${name}: ${cause.message}`, { cause });
   });
 
   await Promise.all(records.map(removeUsedHost));
   if (!hasExisted) throw new Error(`${name} does not exist`);
-  printLines([`deleted ${name}`]);
-  if (!keptTrash) return;
-  printLines([`kept the project's trash, ${keptTrash}`]);
+  const kept = keptTrash ? [`kept the project's trash, ${keptTrash}`] : [];
+  return { isDeleted: true, lines: [`deleted ${name}`, ...kept] };
 }
 
-async function removeMountedStorage(
-  host: Host,
-  shell: RemoteShell,
-  storage: string,
-): Promise<StorageRemoval> {
+async function removeMountedStorage(location: Location): Promise<StorageRemoval> {
   // A command's supervisor exits a moment after the command.
-  const script = `${buildHostScript(['remove-storage'], { storage })}\nlock_storage 2\nremove_storage\n`;
+  const output = await runStorageScript(location, 'lock_storage 2\nremove_storage');
+  return { hasExisted: /^dsh-deleted$/m.test(output) };
+}
+
+async function runStorageScript(
+  { host, shell, directory }: Location,
+  commands: string,
+): Promise<string> {
+  const script = `${buildHostScript(['remove-storage'], { storage: directory })}\n${commands}\n`;
   const result = await runOnHost(host, shell, 'exec sh -s', script);
   if (result.status !== 0) throw new Error(failureReason(result));
-  return { hasExisted: /^dsh-deleted$/m.test(result.stdout) };
+  return result.stdout;
 }
 
 /** Replaces the local path in `HOST:PATH` with the directory of its storage, if that is unambiguous. */
@@ -100,7 +154,7 @@ export function printKeptStorage(): void {
     const kept = isWorkspace(directory)
       ? `workspace for ${describeProject(path)}`
       : `storage for ${path}`;
-    return `kept the ${kept}; ${describeRemoval(destination, directory)}`;
+    return `kept the ${kept}; ${describeRemoval(`${destination}:${directory}`)}`;
   });
   for (const line of new Set(lines.sort())) printLines([cleanText(line, Infinity)]);
 }

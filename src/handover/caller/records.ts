@@ -6,7 +6,7 @@
  *     handovers/ID/removed    the fetched files that the job has removed or shrunk; outlives the record
  *     handovers/LATER_ID      a symbolic link to ID, for a later job of the same chain (`chain.ts`)
  */
-import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { reportError } from '../../cli/output.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
@@ -92,6 +92,11 @@ function checkRecordExists(id: string): void {
 /** Reads a job's record without locking it. Throws if it is missing or unreadable. */
 export function readRecord(id: string): HandoverRecord {
   return followProject(handoverFormat.readRequired(`${records}/${id}/record`));
+}
+
+/** Returns when a job was last submitted, updated or fetched. */
+export function readRecordTime(id: string): number {
+  return statSync(`${records}/${id}/record`).mtimeMs;
 }
 
 /** Points a record's local paths to where its project is now. */

@@ -19,7 +19,7 @@ import { readLines } from '../../os/streams/line-splitter.ts';
 import { printLine } from '../../os/streams/print.ts';
 import { printJson } from '../../cli/output.ts';
 import { readDigest, readDigests } from '../../project/files/digest.ts';
-import { toStoredEntry } from '../../project/files/entry.ts';
+import { sumSizes, toStoredEntry } from '../../project/files/entry.ts';
 import { listTree } from '../../project/files/listing.ts';
 import { logHandoverError, logIfHandoverBug } from '../error-log.ts';
 import { sharePacks } from '../packs.ts';
@@ -108,6 +108,7 @@ const handlers = {
     pending = undefined;
   },
   list: (root: string) => markOpenFiles(root, store.listSnapshot(root)).map(toStoredEntry),
+  measure: (root: string) => sumSizes(store.listSnapshot(root)),
   listTasks: listTasksIn,
   linkLogs,
   hash: readDigests,

@@ -43,5 +43,10 @@ export function locateManifest(directory: string): string {
 /** Returns a project's trash, which may not exist. It too outlives the demo. */
 export function locateTrash(projectId: string): string {
   const name = `${basename(getFirstRoot(projectId))}-${hashValue(projectId)}`;
-  return `${homedir()}/${HOME_STATE_DIRECTORY}/trash/${name}`;
+  return `${locateTrashes()}/${name}`;
+}
+
+/** Returns the directory of all projects' trashes. */
+export function locateTrashes(): string {
+  return `${homedir()}/${HOME_STATE_DIRECTORY}/trash`;
 }

@@ -180,7 +180,10 @@ async function createIfMissing(path: string): Promise<boolean> {
 
 /** Throws if the command would not see the stored files. */
 function reportStorage({ path, state, lock, isMountable }: Finding, context: Context): void {
-  const removal = cleanText(describeRemoval(context.channel.destination, dirname(lock)), Infinity);
+  const removal = cleanText(
+    describeRemoval(`${context.channel.destination}:${dirname(lock)}`),
+    Infinity,
+  );
   if (!isMountable) {
     throw new Error(
       `cannot mount the storage for ${path} inside a shared or node-local directory; ${removal}`,

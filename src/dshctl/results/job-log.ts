@@ -1,0 +1,55 @@
+/** Inspects and deletes the jobs of the local job service with their logs, for `dshctl clean`. */
+import { existsSync } from 'node:fs';
+import { callJobService } from '../../clients/jobs/job-client.ts';
+import { measureLog } from '../../clients/jobs/job-log.ts';
+import { explainNeed, listPrerequisites } from '../../core/detached/deletion.ts';
+import { withoutTaskSuffix } from '../../core/detached/job-id.ts';
+import { isTaskFinished, type Job } from '../../core/detached/job.ts';
+import { isInSnapshot } from '../../core/text/snapshot-path.ts';
+import type { Inspection, Removal, StoredItem } from './stored-item.ts';
+
+/** Returns the jobs that have a log. One that runs in a snapshot keeps it for the fetch. */
+export async function listLogs(): Promise<StoredItem[]> {
+  const { jobs, inspect } = await loadJobs();
+  return jobs
+    .filter(({ directory }) => !isInSnapshot(directory) || !existsSync(directory))
+    .map((job) => ({ id: String(job.id), inspection: inspect(job) }))
+    .filter(({ inspection }) => inspection.bytes > 0)
+    .map(({ id, inspection }) => ({ ...openLog(id), inspect: () => inspection }));
+}
+
+/** Returns the log of the job that has an ID. */
+export function openLog(id: string): StoredItem {
+  return { kind: 'log', name: id, inspect: () => inspectLog(id), remove: () => removeLog(id) };
+}
+
+async function inspectLog(id: string): Promise<Inspection> {
+  checkWholeJob(id);
+  const { jobs, inspect } = await loadJobs();
+  const job = jobs.find((each) => String(each.id) === id);
+  if (!job) throw new Error(`you have no detached job ${id}`);
+  return inspect(job);
+}
+
+async function removeLog(id: string): Promise<Removal> {
+  checkWholeJob(id);
+  await callJobService({ op: 'delete', id });
+  return { isDeleted: true, lines: [`deleted job ${id} and its log`] };
+}
+
+function checkWholeJob(id: string): void {
+  if (withoutTaskSuffix(id) !== id) throw new Error(`${id} is a task; name its whole array`);
+}
+
+async function loadJobs(): Promise<{ jobs: Job[]; inspect: (job: Job) => Inspection }> {
+  const jobs = await callJobService({ op: 'list', sinceMs: 0 });
+  const byId = new Map(jobs.map((job) => [job.id, job]));
+  const unfinished = jobs.filter(({ tasks }) => !tasks.every(isTaskFinished));
+  const prerequisites = listPrerequisites(unfinished, (id) => byId.get(id));
+  const inspect = (job: Job): Inspection => ({
+    bytes: job.tasks.reduce((sum, task) => sum + (task.logBytes ?? measureLog(task.number)), 0),
+    usedMs: job.tasks.reduce((latest, task) => Math.max(latest, task.finishedMs ?? Date.now()), 0),
+    obstacle: explainNeed(job, prerequisites),
+  });
+  return { jobs, inspect };
+}
