@@ -1,10 +1,9 @@
 /** Submits detached jobs through the dsh client, and queries jobs and nodes through dshctl. */
-import { parseJson } from '../core/schema.ts';
 import type { AttemptResult } from '../core/wire/job-service.ts';
 import { formatOptions, splitParameters } from './arguments.ts';
 import type { CommandOptions, JobOptions, NodeStatus } from './definitions.generated.ts';
 import { type CommandParameters, DshError, type Outcome, type ProcessOptions } from './types.ts';
-import { runNativeProgram } from './programs.ts';
+import { queryDshctl, runNativeProgram } from './programs.ts';
 
 /** The options of `submit`. */
 export interface SubmitOptions extends CommandOptions, JobOptions, ProcessOptions {}
@@ -51,7 +50,8 @@ export async function wait(
   const ids = [jobs].flat();
   if (ids.length === 0) return [];
 
-  const response = (await queryDshctl('wait', ids, rest)) as { jobs: Task[] };
+  // The status of dshctl is a job's, so only the JSON counts.
+  const { response } = await queryDshctl<{ jobs: Task[] }>('wait', ['--', ...ids], rest);
   return response.jobs.map(({ id, state, status: exitCode, reason }) => {
     const task: TaskResult = { id, kind: state === 'unknown' ? 'lost' : state, exitCode, reason };
     if (reject && exitCode !== 0) throw new DshError(`job ${id}`, task);
@@ -61,15 +61,6 @@ export async function wait(
 
 /** Lists the nodes of the cluster. Throws a `DshError` with status 3 if there is no cluster. */
 export async function listNodes(options: ProcessOptions = {}): Promise<NodeStatus[]> {
-  const response = (await queryDshctl('status', [], options)) as { nodes: NodeStatus[] };
+  const { response } = await queryDshctl<{ nodes: NodeStatus[] }>('status', [], options);
   return response.nodes;
-}
-
-/** Returns the JSON of this build's dshctl. Its status may be a job's, so only the JSON counts. */
-async function queryDshctl(subcommand: string, args: readonly string[], options: ProcessOptions) {
-  const argv = [`${import.meta.dirname}/dshctl.js`, subcommand, '--json', '--', ...args];
-  const dshctl = await runNativeProgram('dsh-node', argv, options);
-  const response = parseJson(dshctl.stdout);
-  if (!response) throw new DshError(`dshctl ${subcommand}`, { ...dshctl, kind: 'request-failed' });
-  return response;
 }

@@ -4,9 +4,10 @@ import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
 import { constants, machine } from 'node:os';
 import { Stream } from 'node:stream';
+import { parseJson } from '../core/schema.ts';
 import { startProcess } from '../os/processes/child-process.ts';
 import { type BufferedOutput, connectStreams } from './streams.ts';
-import type { ProcessOptions, StreamOptions } from './types.ts';
+import { DshError, type ProcessOptions, type StreamOptions } from './types.ts';
 
 interface ProgramResult extends BufferedOutput {
   /** The fatal signal, or 0. */
@@ -50,6 +51,23 @@ export async function runNativeProgram(
     for (const pipe of child.stdio) pipe?.destroy();
     throw error;
   }
+}
+
+/**
+ * Runs this build's dshctl with `--json`. Returns its response, and the error for a status other than 0.
+ * @throws That error, if there is no response.
+ */
+export async function queryDshctl<Response>(
+  subcommand: string,
+  args: readonly string[],
+  options: ProcessOptions,
+): Promise<{ response: Response; failure: DshError | undefined; stderr: string }> {
+  const argv = [`${import.meta.dirname}/dshctl.js`, subcommand, '--json', ...args];
+  const dshctl = await runNativeProgram('dsh-node', argv, options);
+  const response = parseJson(dshctl.stdout) as Response | undefined;
+  const error = new DshError(`dshctl ${subcommand}`, { ...dshctl, kind: 'request-failed' });
+  if (!response) throw error;
+  return { response, failure: dshctl.exitCode === 0 ? undefined : error, stderr: dshctl.stderr };
 }
 
 function chooseStdio({ input, stdout, stderr }: StreamOptions): IOType[] {

@@ -1,5 +1,4 @@
 /** The two halves of `dsh --sync`: what happens before a command, and what happens after it. */
-import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatSize } from '../core/text/quantity.ts';
 import { describeRemoval } from '../installation/node-storage.ts';

@@ -45,6 +45,8 @@ const waitResultSchema = v.object({
     'not-started',
     'unknown',
   ]),
+  /** The state as `dshctl jobs` and `dshctl fetch` call it. An older node omits it. */
+  jobState: v.optional(v.picklist(['pending', 'running', 'succeeded', 'failed', 'canceled'])),
   /** The exit status as a shell reports it, or null if the job has not finished. */
   status: v.nullable(unsigned),
   /** Why the job has not started, was lost, or has left results on its node. */
@@ -161,7 +163,11 @@ async function waitLocal(id: JobId, timeoutMs: number): Promise<readonly WaitRes
 export function toResults(tasks: readonly JobTask[]): WaitResult[] {
   const reasons = new Map<string, string | undefined>();
   return tasks.map((each) => {
-    const result = { ...toWaitResult(each), progress: each.job.progress };
+    const result = {
+      ...toWaitResult(each),
+      jobState: each.task.state,
+      progress: each.job.progress,
+    };
     if (result.status !== 0) return result;
     const reason = reasons.getOrInsertComputed(formatId(each.job), describeUndecidedResults);
     return reason ? { ...result, status: exitStatuses.incoherent, reason } : result;

@@ -41,7 +41,7 @@ function checkWholeJob(id: string): void {
   if (withoutTaskSuffix(id) !== id) throw new Error(`${id} is a task; name its whole array`);
 }
 
-async function loadJobs(): Promise<{ jobs: Job[]; inspect: (job: Job) => Inspection }> {
+async function loadJobs(): Promise<{ jobs: readonly Job[]; inspect: (job: Job) => Inspection }> {
   const jobs = await callJobService({ op: 'list', sinceMs: 0 });
   const byId = new Map(jobs.map((job) => [job.id, job]));
   const unfinished = jobs.filter(({ tasks }) => !tasks.every(isTaskFinished));

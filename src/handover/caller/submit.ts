@@ -197,11 +197,6 @@ async function startJob(
 
   printLines([id]);
   for (const problem of accepted.problems) notify?.(problem);
-  const nodes = target.isStandalone ? [node] : accepted.nodes.toSorted();
-  const verb = nodes.length > 1 ? 'may run' : 'runs';
-  notify?.(
-    `the job ${verb} on ${nodes.join(', ')}, with the system software and home directory of ${node}; get its results with dshctl fetch ${id}`,
-  );
 }
 
 /** Adds a job to the local list. A failure is only reported, because the job runs anyway. */

@@ -32,8 +32,6 @@ export interface Handover extends Omit<CallerEnvironment, 'variables'> {
 /** A job that the job service has accepted. */
 export interface AcceptedJob {
   readonly id: number;
-  /** The nodes that the job may use. */
-  readonly nodes: readonly string[];
   /** The reasons why it may not use others, or lacks the login environment, one line for each. */
   readonly problems: readonly string[];
 }
@@ -71,7 +69,7 @@ export async function submitSnapshot(
     launch,
     submitters: listSubmitters(),
   });
-  return { id, nodes, problems: [...unreachable, login.problem ?? []].flat() };
+  return { id, problems: [...unreachable, login.problem ?? []].flat() };
 }
 
 function relocateLaunch(

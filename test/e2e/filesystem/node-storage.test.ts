@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { bareHostsTags, useBareHosts } from '../../fixtures/bare-hosts.ts';
 
 const ROOT = '/home/anna/.local/share/dsh-storage';
-const REMOVAL = `to delete it, run dshctl clean 'h2:${ROOT}/h2/ID'`;
+const REMOVAL = `to delete it, run dshctl clean h2:${ROOT}/h2/ID`;
 const CREATED = `dsh: h2: created storage for /home/anna/p/build; ${REMOVAL}`;
 const prelude = `mkdir -p p; cd p
   on() { dsh -H h2 --node-dir "$@"; }

@@ -241,9 +241,7 @@ describe('dsh --detach=NODE', {
       withAgent: 'h3',
       excluded: expect.stringMatching(/^(?:h1,h3|h3,h1)$/),
     });
-    expect(stderr).toMatch(
-      /cannot reach h3 .*Permission denied.*\n.*runs on h2, with the system software and home directory of h2/,
-    );
+    expect(stderr).toMatch(/cannot reach h3 .*Permission denied/);
   });
 
   test.for(['TERM', 'KILL'])('leaves nothing after SIG%s during the transfer', async (signal) => {

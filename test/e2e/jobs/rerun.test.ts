@@ -38,6 +38,30 @@ describe('a handed-over job', {
     );
   });
 
+  test('is listed, fetched and cleaned by a script', () =>
+    check(
+      `${PROJECT} start 'echo 1 >out'; dshctl wait $job; log=$(dsh -q --detach -H h1 echo 1); dshctl wait $log
+      api() { node -e "const dsh = require(process.env.HOME + '/.local/lib/dsh/dist/api/index.cjs')
+        const show = (items) => items.filter(({ name }) => ['$job', '$log'].includes(name))
+          .map((each) => [each.kind, each.bytes > 0, each.isSafe, each.isDeleted]).join(' ')
+        $1.then(console.log, (error) => console.log(error.name))"; }
+      label listed api 'dsh.clean(undefined, { dryRun: true }).then(show)'
+      label refused api "dsh.clean('$job')"; label nothing api 'dsh.clean([]).then(show)'
+      label fetched api "dsh.fetchResults('$job').then(([each]) => each.state + ' ' + fs.readdirSync(each.directory).includes('out'))"
+      label recent api "dsh.clean(['$job', '$log'], { olderThan: '30d' }).then(show)"
+      label old api "dsh.clean(['$job', '$log'], { olderThan: '0s' }).then(show)"
+      dshctl clean --older-than 30 2>/dev/null; label unitStatus echo $?`,
+      {
+        listed: 'snapshot,true,false,false log,true,true,false',
+        refused: 'DshError',
+        nothing: '',
+        fetched: 'succeeded true',
+        recent: '',
+        old: 'log,true,true,true snapshot,true,true,true',
+        unitStatus: '2',
+      },
+    ));
+
   test('keeps the results, and says which code has made each, after an update', () =>
     check(
       `${SWEEP} label failed dshctl fetch $sweep; label arrayState

@@ -31,6 +31,7 @@ test('a result is acknowledged only after a successful commit', async () => {
     peakMemoryBytes: 0,
     waitStatus: 0,
     outcomeKind: 0,
+    failureReason: undefined,
     message: '',
     result: { kind: 'exited', status: 0, message: '' },
   });

@@ -134,7 +134,15 @@ export const cleaning: SyncCase[] = [
     `$S --sh 'mkdir results; touch results/r'; dshctl clean pod:.; label status echo $?; label kept on_pod 'ls results'
     dshctl clean --force pod:. >&2; label workspace on_pod pwd`,
     { status: '1', kept: 'r', workspace: '' },
-    /only the node has this version of results\/r;/,
+    /only the node has this version of results\/ \(0B\);/,
+  ],
+  [
+    'lists a workspace, and deletes it once it is old',
+    `$S true; row() { dshctl clean --dry-run "$@" | awk '$1 == "workspace" { print $5 }'; }
+    on_pod 'echo 1 >unfetched'; label unsafe row; $S true; label safe row; label recent row --older-than 30d
+    dshctl clean --older-than 30d >&2; label kept on_pod ls
+    dshctl clean --older-than 0s >&2; label workspace on_pod pwd`,
+    { unsafe: 'no:', safe: 'yes', recent: '', kept: 'main.sh unfetched', workspace: '' },
   ],
   [
     'needs --force for an unfetched change, or if the project is gone',
@@ -161,7 +169,7 @@ export const cleaning: SyncCase[] = [
     on_pod 'ln -sfn /home/anna/private ../../origin; mkdir ../private; echo secret >../private/key; rm .gitignore main.sh'
     dshctl clean pod:.; echo $?`,
     '1',
-    /only the node has this version of \.\.\/private\/key;/,
+    /only the node has this version of \.\.\/private\/ \(7B\);/,
   ],
   [
     'never deletes one that is in use',
@@ -171,7 +179,7 @@ export const cleaning: SyncCase[] = [
   ],
   [
     'keeps and names it otherwise',
-    `$S true; label notices; dshctl clean --force | grep -c "kept the workspace for $PWD; .*dshctl clean 'pod:/root/"; label kept on_pod ls`,
+    `$S true; label notices; dshctl clean --force | grep -c "kept the workspace for $PWD; .*dshctl clean pod:/root/"; label kept on_pod ls`,
     { notices: '1', kept: 'main.sh' },
   ],
   [

@@ -36,6 +36,10 @@ test.for([
     false,
   ],
   ['is bytecode', 'mkdir __pycache__; touch __pycache__/a', ':', ':', true],
+  ['is in a cache', 'mkdir -p out/a; touch out/CACHEDIR.TAG out/a/b', ':', ':', true],
+  ['is beside a cache', 'mkdir -p out/a; touch out/a/CACHEDIR.TAG out/b', ':', ':', false],
+  ['is a package', 'mkdir -p out/node_modules; touch out/node_modules/a', ':', ':', true],
+  ['is a deleted backup that was copied', 'echo 2 >a~', ':', 'rm a~', false],
   ['is outside the project', 'touch ../a', ':', ':', false],
   ['is a skipped link', 'ln -s /usr l', ':', ':', false],
 ] as const)('a result that %s', options, async ([, command, during, after, isDeleted]) => {
