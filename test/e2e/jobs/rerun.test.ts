@@ -41,7 +41,7 @@ describe('a handed-over job', {
   test('is listed, fetched and cleaned by a script', () =>
     check(
       `${PROJECT} start 'echo 1 >out'; dshctl wait $job; log=$(dsh -q --detach -H h1 echo 1); dshctl wait $log
-      api() { node -e "const dsh = require(process.env.HOME + '/.local/lib/dsh/dist/api/index.cjs')
+      api() { node -e "const dsh = require(process.env.HOME + '/.local/lib/dsh/dist/index.cjs')
         const show = (items) => items.filter(({ name }) => ['$job', '$log'].includes(name))
           .map((each) => [each.kind, each.bytes > 0, each.isSafe, each.isDeleted]).join(' ')
         $1.then(console.log, (error) => console.log(error.name))"; }
