@@ -35,8 +35,10 @@ import {
   readProcess,
   signalProcess,
 } from '../os/processes/process-tree.ts';
+import { suggestSyncCommand } from '../project/copy/workspace-command.ts';
+import { PROJECT_VARIABLE } from '../sync/protocol.ts';
 import { endDispatch } from './dispatch.ts';
-import { buildLaunch } from './launch.ts';
+import { buildLaunch, getVariable } from './launch.ts';
 import { stopOrphans } from './orphans.ts';
 import { selectTasks } from './queries.ts';
 import { type Service, waitForCycle } from './service-state.ts';
@@ -148,9 +150,19 @@ export function checkProcesses(service: Service): void {
 
   for (const { job, task } of listSupervised(jobs)) {
     if (hasLiveProcess(task)) continue;
-    const message = 'the submitting node was rebooted, or the supervisor was killed';
-    finish(service, { job, task }, { kind: 'unknown', status: exitStatuses.lost, message });
+    finish(service, { job, task }, describeUnknown(service, { job, task }));
   }
+}
+
+/** Returns the result of an attempt that no process has observed. With --sync, it may have finished. */
+function describeUnknown({ store }: Service, { job, task }: JobTask): AttemptResult {
+  const message = 'the submitting node was rebooted, or the supervisor was killed';
+  const result = { kind: 'unknown', status: exitStatuses.lost, message } as const;
+  const projectId = orUndefined(() => getVariable(store.readLaunch(job), PROJECT_VARIABLE));
+  if (!projectId || !task.node) return result;
+  const command = suggestSyncCommand(projectId, task.node, 'true');
+  const advice = `its results are on ${task.node}; to fetch them, run this in ${job.directory}: ${command}`;
+  return { ...result, message: `${message}; ${advice}`, hasResults: true };
 }
 
 /**

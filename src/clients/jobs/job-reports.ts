@@ -90,9 +90,9 @@ export function toJobReport(row: JobRow, nowMs: number): JobReport {
 }
 
 function formatOutcome(task: Task): string {
-  const { kind, status } = getOutcome(task)!;
+  const { kind, status, hasResults } = getOutcome(task)!;
   if (task.state === 'canceled') return 'canceled';
   if (kind === 'exited') return String(status);
   if (kind === 'killed') return signalName(status - 128);
-  return kind === 'unknown' ? 'lost' : kind.replace('-', ' ');
+  return kind === 'unknown' && !hasResults ? 'lost' : kind.replace('-', ' ');
 }

@@ -34,12 +34,12 @@ export function hasJobFile(file: keyof typeof jobFiles): boolean {
   return directory !== undefined && existsSync(`${directory}/${jobFiles[file]}`);
 }
 
-/** Starts the service unless it is running, or throws a one-line error. */
-export async function startJobService(): Promise<void> {
+/** Starts the service with a native `client` unless it is running, or throws a one-line error. */
+export async function startJobService(client = findNativeProgram('dsh')): Promise<void> {
   if (isInRemoteCommand()) {
     throw new Error('the filesystem is forwarded from another node; submit the job on that node');
   }
-  const starter = await startProcess([findNativeProgram('dsh')], {
+  const starter = await startProcess([client], {
     argv0: SERVICE_STARTER_NAME,
     stdio: ['ignore', 'ignore', 'pipe'],
   });
@@ -52,10 +52,14 @@ export async function startJobService(): Promise<void> {
  * its socket behind. Never rejects.
  *
  * @param file `database` also starts a service without work, so that a new daemon gets the finished jobs.
+ * @param client As for `startJobService`.
  */
-export async function resumeJobService(file: 'socket' | 'database' = 'socket'): Promise<void> {
+export async function resumeJobService(
+  file: 'socket' | 'database' = 'socket',
+  client?: string,
+): Promise<void> {
   try {
-    if (hasJobFile(file)) await startJobService();
+    if (hasJobFile(file)) await startJobService(client);
   } catch {
     // The next command that needs the service reports the problem.
   }

@@ -36,6 +36,8 @@ export interface AttemptResult {
   readonly message?: string | undefined;
   /** Set if the command has not started, and never can. */
   readonly isFinal?: boolean;
+  /** Set if the outcome is unknown, but whatever the command has written is still on its node. */
+  readonly hasResults?: boolean;
 }
 
 /** The maximum length of a request line, which may contain a batch script. */

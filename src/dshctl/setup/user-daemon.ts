@@ -1,6 +1,8 @@
 /** Starts this host's daemon in a single-user cluster, which needs no root privileges. */
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, realpathSync, statSync } from 'node:fs';
+import { machine } from 'node:os';
+import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
 import { openFile } from '../../os/open-file.ts';
 import { DAEMON_SOCKET_NAME } from '../../core/names.ts';
 import { runProgram, startProcess } from '../../os/processes/child-process.ts';
@@ -41,6 +43,8 @@ export async function startUserDaemon(settings: DaemonSettings): Promise<string>
   }
   await stopHostProcesses(daemons);
   await launchDaemon(settings);
+  // After a reboot, no command of the user's may reach this node to resume its pending jobs.
+  await resumeJobService('socket', `${settings.prefix}/lib/dsh/dist/${machine()}/dsh`);
   return 'dshd was started';
 }
 

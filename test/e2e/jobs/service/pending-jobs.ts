@@ -67,6 +67,28 @@ export default function defineTests(lab: ServiceLab): void {
     expect(await lab.run('dshctl wait 1')).toMatchObject({ status: 123 });
   });
 
+  test('the restart of their dshd by another node resumes them', async () => {
+    const script = `cd; rm -f started resumed; first=$(dsh -q --detach -H h3 --sh 'touch started; sleep 600')
+      dsh -q --detach -H h3 --after afterany:$first touch resumed; wait_for test -e started`;
+    await lab.check(`ssh h3 'PATH=~/.local/bin:$PATH bash -es'`, {
+      input: `wait_for() { until "$@"; do sleep 0.1; done; }\n${script}`,
+    });
+    await lab.reboot('h3');
+    await lab.check('dshctl up; wait_for ssh h3 test -e resumed');
+  });
+
+  test('a --sync job that finishes across a reboot is not called lost', async () => {
+    await lab.check(`mkdir ~/across; cd ~/across
+      detach --sync -H h2 --sh 'touch ~/started; until [ -e ~/go ]; do sleep 0.1; done; echo 1 >result; touch ~/done'
+      wait_for ssh h2 test -e started; wait_for eval 'dshctl jobs 1 | grep -q running'`);
+    await lab.host('h1').cut();
+    await lab.run('cd; touch go; until [ -e done ]; do sleep 0.1; done', { host: 'h2' });
+    await lab.reboot('h1');
+    const { stdout, stderr } = await lab.run(`cd ~/across; dshctl wait 1 2>../advice; echo $?
+      dshctl jobs --json 1 | grep -o '"outcome":"[^"]*"'; eval "$(grep -o 'dsh --sync .*' ../advice)"; cat result`);
+    expect(stdout, stderr).toBe('123\n"outcome":"unknown"\n1\n');
+  });
+
   test('they start after a reboot, although an orphan holds their resources', async () => {
     await occupyNode();
     await lab.check(
