@@ -82,7 +82,7 @@ export const jobReportSchema = v.pipe(
     finishedSecondsAgo: optionalField(nonNegative, 'Time since the job finished.'),
     outcome: optionalField(
       v.string(),
-      'An exit status, a signal name, "lost", "not started", "timed out" or "canceled". ' +
+      'An exit status, a signal name, "lost", "not started", "timed out", "canceled" or "unknown". ' +
         'Missing if dsh was killed, or replaced itself with the command (exec).',
     ),
     pid: optionalField(unsigned, 'Process ID of a remote command.'),

@@ -90,7 +90,7 @@ export async function handOver(
     );
   }
   const planning = planSnapshot(request, filter);
-  void Promise.allSettled([planning, followRecordedJobs().then(startJobService)]);
+  void Promise.allSettled([planning, followRecordedJobs().then(() => startJobService())]);
 
   const preparation = { request, launch, dependency, project, target, untrustedIdentity, planning };
   const attempt = (skipReason?: string): Promise<void> =>

@@ -89,6 +89,9 @@ export const guarantees = {
     [SOCKETS]: ["a job reaches the caller's servers and named ports, but no other job's"],
   },
   'dsh warns if a job ignores its input': {
-    [OUTAGES]: ['a detached job says that it ignores input'],
+    [OUTAGES]: [
+      'a detached job says that it gets no input',
+      'a detached job that reads withheld input fails',
+    ],
   },
 };
