@@ -51,8 +51,8 @@ export async function wait(
   if (ids.length === 0) return [];
 
   // The status of dshctl is a job's, so only the JSON counts.
-  const { response } = await queryDshctl<{ jobs: Task[] }>('wait', ['--', ...ids], rest);
-  return response.jobs.map(({ id, state, status: exitCode, reason }) => {
+  const { response } = await queryDshctl('wait', ['--', ...ids], rest);
+  return (response as { jobs: Task[] }).jobs.map(({ id, state, status: exitCode, reason }) => {
     const task: TaskResult = { id, kind: state === 'unknown' ? 'lost' : state, exitCode, reason };
     if (reject && exitCode !== 0) throw new DshError(`job ${id}`, task);
     return task;
@@ -61,6 +61,6 @@ export async function wait(
 
 /** Lists the nodes of the cluster. Throws a `DshError` with status 3 if there is no cluster. */
 export async function listNodes(options: ProcessOptions = {}): Promise<NodeStatus[]> {
-  const { response } = await queryDshctl<{ nodes: NodeStatus[] }>('status', [], options);
-  return response.nodes;
+  const { response } = await queryDshctl('status', [], options);
+  return (response as { nodes: NodeStatus[] }).nodes;
 }

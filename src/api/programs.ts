@@ -57,14 +57,14 @@ export async function runNativeProgram(
  * Runs this build's dshctl with `--json`. Returns its response, and the error for a status other than 0.
  * @throws That error, if there is no response.
  */
-export async function queryDshctl<Response>(
+export async function queryDshctl(
   subcommand: string,
   args: readonly string[],
   options: ProcessOptions,
-): Promise<{ response: Response; failure: DshError | undefined; stderr: string }> {
+): Promise<{ response: unknown; failure: DshError | undefined; stderr: string }> {
   const argv = [`${import.meta.dirname}/dshctl.js`, subcommand, '--json', ...args];
   const dshctl = await runNativeProgram('dsh-node', argv, options);
-  const response = parseJson(dshctl.stdout) as Response | undefined;
+  const response = parseJson(dshctl.stdout);
   const error = new DshError(`dshctl ${subcommand}`, { ...dshctl, kind: 'request-failed' });
   if (!response) throw error;
   return { response, failure: dshctl.exitCode === 0 ? undefined : error, stderr: dshctl.stderr };

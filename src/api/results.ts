@@ -36,6 +36,8 @@ export interface StoredItem {
   readonly isSafe?: boolean;
   /** Why it was kept, or is not safe to delete. */
   readonly reason?: string;
+  /** Set if it could not be measured. */
+  readonly hasFailed?: true;
 }
 
 /**
@@ -49,10 +51,10 @@ export async function fetchResults(
   const ids = [jobs].flat();
   if (ids.length === 0) return [];
   const args = [...(into === undefined ? [] : [`--into=${into}`]), '--', ...ids];
-  const result = await queryDshctl<{ jobs: FetchedJob[] }>('fetch', args, options);
+  const result = await queryDshctl('fetch', args, options);
   if (result.failure) throw result.failure;
   if (result.stderr) process.emitWarning(result.stderr, 'DshWarning');
-  return result.response.jobs;
+  return (result.response as { jobs: FetchedJob[] }).jobs;
 }
 
 /**
@@ -71,7 +73,7 @@ export async function clean(
     ...(olderThan === undefined ? [] : [`--older-than=${olderThan}`]),
   ];
   const args = [...flags, '--', ...[names ?? []].flat()];
-  const result = await queryDshctl<{ items: StoredItem[] }>('clean', args, options);
+  const result = await queryDshctl('clean', args, options);
   if (result.failure && !dryRun) throw result.failure;
-  return result.response.items;
+  return (result.response as { items: StoredItem[] }).items;
 }

@@ -100,7 +100,7 @@ export type JobResponse = FieldInputs<typeof jobResponseFields>;
 export type SupervisorReport = ReportFields & { readonly result: AttemptResult | undefined };
 type ReportFields = FieldValues<typeof jobReportFields>;
 
-/** The reasons that lie in the request itself, so that a later start would fail too. */
+/** The failures that are not retried. Their cause is the request itself. */
 const FINAL_FAILURES = ['bad-request', 'unforwardable'] as const;
 
 const decodeReportFields = createFieldDecoder(jobReportFields);

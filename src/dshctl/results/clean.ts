@@ -27,8 +27,8 @@ interface ItemReport extends Pick<StoredItem, 'kind' | 'name'> {
   readonly isSafe?: boolean;
   /** Why it was kept, or is not safe to delete. */
   readonly reason?: string | undefined;
-  /** The exit status, if the item has failed. */
-  readonly status?: number;
+  /** Set if the item could not be measured or deleted. */
+  readonly hasFailed?: true;
 }
 
 const columns: readonly TextColumn<ItemReport>[] = [
@@ -52,9 +52,11 @@ export async function clean(words: readonly string[], options: CleanOptions): Pr
     if (report) reports.push(report);
   }
 
-  if (options.json) printJson({ items: reports.map(({ status: _, ...report }) => report) });
+  if (options.json) printJson({ items: reports });
   else if (options.dryRun) printLines(formatTable(columns, reports));
-  return reports.findLast(({ status }) => status)?.status ?? dshctlStatuses.success;
+  return reports.some(({ hasFailed }) => hasFailed)
+    ? dshctlStatuses.failure
+    : dshctlStatuses.success;
 }
 
 async function resolveWords(
@@ -105,7 +107,7 @@ async function cleanItem(item: StoredItem, options: CleanOptions): Promise<ItemR
     if (!json) printLines(lines.map((line) => cleanText(line, Infinity)));
     return { ...report, isDeleted, reason: isDeleted ? undefined : lines[0] };
   } catch (error) {
-    const reason = (error as Error).message;
-    return { ...report, isSafe: false, reason, status: reportError(error) };
+    reportError(error);
+    return { ...report, isSafe: false, reason: (error as Error).message, hasFailed: true };
   }
 }

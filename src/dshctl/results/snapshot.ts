@@ -1,6 +1,8 @@
 /** Inspects and deletes the snapshots of handed-over jobs, for `dshctl clean`. */
+import * as v from 'valibot';
 import { printDiagnostic } from '../../cli/output.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
+import { unsigned } from '../../core/schema.ts';
 import { formatSuggestion } from '../../core/text/shell-command.ts';
 import { checkCommits } from '../../handover/caller/commits.ts';
 import type { HandoverRecord } from '../../handover/caller/record-format.ts';
@@ -73,7 +75,7 @@ function suggestForce(ids: readonly string[]): string {
 
 function inspectSnapshot(record: HandoverRecord): Promise<Inspection> {
   return withSession(record, printDiagnostic, async (session) => {
-    const bytes = Number(await session.call('measure', record.directory));
+    const bytes = v.parse(unsigned, await session.call('measure', record.directory));
     const tasks = await listRemoteTasks(session, record);
     const usedMs = tasks.reduce(
       (latest, { finishedMs = Date.now() }) => Math.max(latest, finishedMs),

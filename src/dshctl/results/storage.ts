@@ -89,7 +89,7 @@ async function inspectStorage(location: Location): Promise<Inspection> {
   return { bytes: Number(kibibytes) * 1024, usedMs: Number(seconds) * 1000, obstacle };
 }
 
-/** @throws If the storage is in use or does not exist, or like `removeWorkspace`. */
+/** Deletes a storage. Throws if it is in use or does not exist, or like `removeWorkspace`. */
 async function removeStorage(location: Location, isForced: boolean): Promise<Removal> {
   const { name, directory, host, shell, records, source } = location;
   const removal = isWorkspace(directory)
