@@ -90,7 +90,7 @@ export const jobResponseFields = {
   environment: { tag: 14, type: 'string', isRepeated: true },
   /** Whether the job service has chosen the node (see `requestFields.isNodeGranted`). */
   isNodeGranted: { tag: 16, type: 'flag' },
-  /** As in `Launch`. */
+  /** Whether reading the job's stdin must fail. */
   hasWithheldInput: { tag: 18, type: 'flag' },
 } as const satisfies FieldTable;
 
