@@ -20,7 +20,7 @@ describe('the handover guide', { tags: [...syncTags, 'nftables', 'tmux'] }, () =
 
     await reader.follow('docs/guide/handover.md', {
       before: { 'dshctl wait kepler:1': runSweep, 'dshctl fetch pod:1': restartContainer },
-      failing: ['dsh --detach=kepler python3 combine.py', 'dshctl clean', 'dshctl wait "$report"'],
+      failing: ['dsh --detach=kepler python3 combine.py', 'dshctl wait "$report"', 'dshctl clean'],
     });
 
     // The container has not become a node.

@@ -19,7 +19,7 @@ describe('dshctl fetch', {
     const { project, directory, ...values } = parseLabels(await check(PROJECT + script));
     expect(`${project}/${directory}`).toMatch(/^\/home\/anna\/project\.\w+\/dsh-results\/h2-\d+$/);
     expect(values).toEqual({
-      running: `${directory} (1 file, 2B)`,
+      running: `${directory} (1 file, 2B, unfinished)`,
       partial: 'a',
       finished: `${directory} (1 file, 4B)`,
       inSubdirectory: `${project}/${directory} (1 file, 4B)`,
@@ -338,7 +338,9 @@ db.close()`;
     );
     expect(await check(`rm -r /var/tmp/dsh-$UID; ls ${STORE}/jobs/*/project/*`, 'h2')).toBe('kept');
     await getHosts().install('h1', 'anna');
-    expect(await check(`dshctl up h2 >&2; dshctl fetch ${job}`)).toMatch(/\(1 file, 0B\)$/);
+    expect(await check(`dshctl up h2 >&2; dshctl fetch ${job}`)).toMatch(
+      /\(1 file, 0B, outcome unknown\)$/,
+    );
     expect(await check(`${PROJECT} finish true; echo $job`)).toBe(`h2:${Number(job.slice(3)) + 1}`);
     // The records of projects stay, because they hold the user's decisions.
     await check('dshctl uninstall; cd .local/state; rm -r dsh/projects; rmdir dsh');

@@ -18,6 +18,8 @@ const STEPS = {
   merge:
     'git checkout -q side; git commit -q --allow-empty -m $n; git checkout -q -; git merge -q --no-ff -m $n side',
 };
+/** Gives each commit a later time. Among equal ones, `git describe` counts commits behind the tag. */
+const TICKING_GIT = `t=1700000000; git() { t=$((t + 1)); GIT_COMMITTER_DATE="$t +0000" command git "$@"; }`;
 const QUERIES = `git describe --always --long --dirty; git describe --tags --always; git describe --tags --always --match 'v*'; git status --short
   git diff --cached --name-only`;
 
@@ -27,7 +29,7 @@ async function createSnapshot(script: string) {
   const runIn = (cwd: string) => (text: string) =>
     execFileSync('sh', ['-ec', text], { cwd, encoding: 'utf8' });
   const [local, snapshot] = [runIn(root), runIn(copy)];
-  local(`git init -q; git config user.name a; git config user.email a@example.org
+  local(`${TICKING_GIT}; git init -q; git config user.name a; git config user.email a@example.org
     echo 1 >kept; git add .; git commit -qm first; git branch side; ${script}`);
   const { commit } = await copyProject(root, copy, '/nonexistent');
   return { local, snapshot, root, copy, commit };

@@ -138,10 +138,10 @@ export const cleaning: SyncCase[] = [
   ],
   [
     'lists a workspace, and deletes it once it is old',
-    `$S true; row() { dshctl clean --dry-run "$@" | awk '$1 == "workspace" { print $5 }'; }
+    `$S true; row() { dshctl clean --dry-run "$@" pod:. | awk '$1 == "workspace" { print $5 }'; }
     on_pod 'echo 1 >unfetched'; label unsafe row; $S true; label safe row; label recent row --older-than 30d
-    dshctl clean --older-than 30d >&2; label kept on_pod ls
-    dshctl clean --older-than 0s >&2; label workspace on_pod pwd`,
+    dshctl clean --older-than 30d pod:. >&2; label kept on_pod ls
+    dshctl clean --older-than 0s pod:. >&2; label workspace on_pod pwd`,
     { unsafe: 'no:', safe: 'yes', recent: '', kept: 'main.sh unfetched', workspace: '' },
   ],
   [
