@@ -55,7 +55,8 @@ export default function defineTests(lab: ServiceLab): void {
   });
 
   test('a job that can never start fails at once', async () => {
-    const script = `mkdir $'a\\nb'; cd a?b; id=$(dsh --detach -H h2 true); timeout 100 dshctl wait $id; echo $?`;
+    const script = `export DSH_TEST_RETRY_DELAY=600; mkdir $'a\\nb'; cd a?b
+      id=$(submit -w h2 --wrap true); timeout 100 dshctl wait $id; echo $?`;
     const { stdout, stderr } = await lab.run(script);
     expect(stdout, stderr).toBe('125\n');
     expect(stderr).toContain('contains a newline');
