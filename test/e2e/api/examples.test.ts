@@ -57,7 +57,7 @@ describe('a project that depends on dsh-cluster', {
       const api = await import('dsh-cluster');
       console.log(...Object.keys(api), inspect() === before);`,
     );
-    const stdout = 'DshError listNodes run submit wait true\n';
+    const stdout = 'DshError clean fetchResults listNodes run submit wait true\n';
     expect(await sh(': | node import.js')).toMatchObject({ status: 0, stdout, stderr: '' });
   });
 

@@ -24,7 +24,11 @@ describe('the reference shows what its examples print', { tags: [...syncTags, 't
   test('for jobs', async () => {
     const { follow } = await openReader();
     await follow('docs/reference/jobs.md', {
-      failing: ['dshctl rerun eval', 'dsh -x keplr ./simulate'],
+      failing: [
+        'dshctl rerun eval',
+        "DSH_GRACE=2 dsh --cpus 1 --sh 'sleep 600 &'",
+        'dsh -x keplr ./simulate',
+      ],
       varying: [/\d+(?= +holder$)/g],
     });
   });

@@ -234,9 +234,9 @@ describe('dsh --detach', { tags: ['root', 'iproute2', 'openssh-server', 'openssh
     expect(early).toMatchObject({ status: 124, stderr: '' });
     expect(JSON.parse(early.stdout)).toEqual({
       jobs: [
-        { id: failing, state: 'exited', status: 7 },
-        { id: blocked, state: 'running', status: null },
-        { id: local, state: 'exited', status: 0 },
+        { id: failing, jobState: 'failed', state: 'exited', status: 7 },
+        { id: blocked, jobState: 'running', state: 'running', status: null },
+        { id: local, jobState: 'succeeded', state: 'exited', status: 0 },
       ],
     });
     expect(await sh(`dshctl wait --timeout 0 ${blocked}`, 'h2')).toMatchObject({

@@ -134,7 +134,7 @@ db.close()`;
     const { stdout, stderr } =
       await run(`set -e; ${PROJECT} mkdir /media/app; cd /media/app; echo a >sent
       finish 'mkdir d; echo a | tee edited d/new; echo b >sent'; dshctl fetch $job >&2; echo b | tee $R/edited >$R/own
-      on_node 'rm -r *; echo a >sent'; dshctl clean $job || dshctl fetch $job >&2; label results; (cd $R; grep -r . | sort)
+      on_node 'rm -r *; echo a >sent'; dshctl clean $job || dshctl fetch $job >&2; label results; (cd $R; grep -r . * | sort)
       for text in b c; do on_node "mkdir d; echo $text >d/new"; dshctl fetch $job; on_node 'rm -r d'; dshctl fetch $job; done >&2
       cd ~/.local/state/dsh/handovers/$job/removed; label removed; grep -r . | sort`);
     expect(parseLabels(stdout), stderr).toEqual({
@@ -278,12 +278,14 @@ db.close()`;
     expect(parseLabels(await check(PROJECT + script))).toEqual({
       interrupted: 'old',
       checksum: 'large: OK',
-      files: 'large sum',
+      files: '.dsh large sum',
     });
   });
 
   test('survives a full local disk, and needs no space on the node', async ({ onTestFinished }) => {
-    await check(`mkdir -p ${STORE}`, 'h2');
+    // A tmpfs is accepted only as an explicit choice.
+    await check(`mkdir -p ${STORE}; echo 'export XDG_DATA_HOME=~/.local/share' >>.profile`, 'h2');
+    onTestFinished(async () => void (await check('sed -i /XDG_DATA_HOME/d .profile', 'h2')));
     await sudo('h2', `mount -t tmpfs -o size=4m none ${STORE}`);
     onTestFinished(async () => void (await sudo('h2', `umount -l ${STORE}`)));
     await sudo('h1', 'mount -t tmpfs -o size=1m none /mnt');
@@ -344,7 +346,8 @@ db.close()`;
     expect(await check(`${PROJECT} finish true; echo $job`)).toBe(`h2:${Number(job.slice(3)) + 1}`);
     // The records of projects stay, because they hold the user's decisions.
     await check('dshctl uninstall; cd .local/state; rm -r dsh/projects; rmdir dsh');
-    const listLeftovers = 'find ~ -name "*dsh*" ! -name dsh-results ! -path "*/.git/dsh.$UID"';
+    const listLeftovers =
+      'find ~ -name "*dsh*" ! -name dsh-results ! -name .dsh ! -path "*/.git/dsh.$UID"';
     for (const host of ['h1', 'h2']) expect(await check(listLeftovers, host)).toBe('');
   });
 });

@@ -79,7 +79,7 @@ describe('dsh --detach=NODE', {
 
   test('sends an edit that keeps the size and the time, and leaves the earlier job alone', async () => {
     const script = `for text in a b; do echo $text >file; touch -d 2020-01-01 file; first=$job
-      label "job $text" follow cat "$PWD/file"; done; label rerun dshctl logs -f $(dshctl rerun $first)`;
+      label "job $text" follow cat "$PWD/file"; done; label rerun dshctl logs -f $(dshctl rerun --frozen $first)`;
     expect(parseLabels(await check(PROJECT + script))).toEqual({
       'job a': 'a',
       'job b': 'b',
@@ -100,7 +100,7 @@ describe('dsh --detach=NODE', {
       submit() { follow .venv/bin/python -c 'import own, dependency'; }
       label first submit; first=$job; python -c 'import dependency' >&2
       echo 'print(2)' >src/own.py; label editedProject submit; echo 'print(30)' >$site/dependency.py; label editedDependency submit
-      follow touch $site/new >&2 || follow touch .venv/new >&2 || label rerun dshctl logs -f $(dshctl rerun $first)`;
+      follow touch $site/new >&2 || follow touch .venv/new >&2 || label rerun dshctl logs -f $(dshctl rerun --frozen $first)`;
     expect(parseLabels((await check(PROJECT + VENV + script)).replaceAll('\n', ' '))).toEqual({
       first: '1 1',
       editedProject: '2 1',

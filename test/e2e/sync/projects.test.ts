@@ -8,7 +8,7 @@ import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 const MODES = String.raw`synced() { dsh --sync -H kepler "$@"; }
   handed() {
     job=$(dsh -q --detach=kepler -H kepler "$@") && dshctl logs -f $job || return
-    dshctl fetch $job >&2 && cp -r dsh-results/${'${job/:/-}'}/. .
+    dshctl fetch $job >&2 && cp -r dsh-results/${'${job/:/-}'}/. . && rm -r .dsh
   }
   commit() { git add -A; git -c user.name=a -c user.email=a@example.org commit -qm a --allow-empty; }
 `;

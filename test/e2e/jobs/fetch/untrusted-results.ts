@@ -58,7 +58,7 @@ export function defineUntrustedResultTests(run: Laptop['run']): void {
     }));
     const { status, stderr } =
       await run(`${PROJECT} echo 'exec ssh "$@"' >rsh; DSH_RSH="sh $PWD/rsh" finish true
-      printf '%s\\n' '${JSON.stringify(greeting)}' '${JSON.stringify({ value })}' '{"value":{"tips":[]}}' >response; echo 'echo dsh-ready; cat response -' >rsh; dshctl fetch $job; status=$?
+      printf '%s\\n' '${JSON.stringify(greeting)}' '{"value":[]}' '${JSON.stringify({ value })}' '{"value":{"tips":[]}}' '{"value":[]}' >response; echo 'echo dsh-ready; cat response -' >rsh; dshctl fetch $job; status=$?
       echo 'exec ssh "$@"' >rsh; exit $status`);
     expect({ status, skipped: listSkipped(stderr) }).toEqual({ status: 1, skipped: names });
   });
