@@ -80,7 +80,7 @@ describe('jobs across the cluster', { tags: ['openssh-server', 'openssh-client']
     ['DSH_RSH=false dshctl jobs --all', 1, /^dshctl: h2: exited with status 1$/m],
     ['dshctl jobs --node h9', 2, /^dshctl: unknown node h9;/m],
     ['dshctl kill h2:f999999', 1, /^dshctl: job h2:f999999: .*no such job/],
-    ['dshctl kill h9:1', 125, /^dsh: h9: ssh: Could not resolve/],
+    ['dshctl kill h9:1', 125, /^dsh: h9: not a node/],
     ['dshctl kill zürich::1:17', 125, /^dsh: zürich::1: /],
     ['dshctl kill h2:', 2, /expected a job ID such as/],
   ])('%s fails with status %i and an explanation', async (text, status, message) => {
