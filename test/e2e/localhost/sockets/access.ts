@@ -25,6 +25,7 @@ export default function defineTests(lab: SocketLab): void {
 
   test('root reaches and forwards only what is named', async () => {
     await lab.serve('7001');
+    await lab.check('/home/anna/.local/bin/dshctl trust h2', { user: 'root' });
     const dsh = '/home/anna/.local/bin/dsh -H h2';
     const script = `${dsh} peer ask 7001; ${dsh} --localhost=7001 peer ask 7001`;
     expect(await lab.check(script, { user: 'root' })).toBe('EACCES\nh1');
