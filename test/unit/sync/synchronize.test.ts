@@ -20,7 +20,8 @@ import { crash, useSimulatedKills } from '../../fixtures/simulated-kill.ts';
 
 useSimulatedKills();
 
-const RUNS = Number(process.env['DSH_TEST_SYNC_RUNS'] ?? 25);
+/** The number of histories. Fewer than 25 may lack an outcome that the test requires. */
+const RUNS = Math.max(25, Number(process.env['DSH_TEST_SYNC_RUNS'] ?? 0));
 
 interface Sync {
   readonly type: 'prepare' | 'collect';
