@@ -5,7 +5,7 @@ import { orUndefined } from '../core/result.ts';
 import { formatNames } from '../core/text/name-list.ts';
 import { formatSize } from '../core/text/quantity.ts';
 import { buildHostScript } from '../installation/installation.ts';
-import { hasDisposableName, MARKER_NAMES } from '../project/copy/disposable.ts';
+import { isDisposable, MARKER_NAMES } from '../project/copy/disposable.ts';
 import {
   findLastRoot,
   findProject,
@@ -154,14 +154,13 @@ async function checkSaved(
   const list = 'mkdir -p "$storage/files"; cd "$storage/files"; describe . -mindepth 1';
   const { entries } = parseDescription(await shell.run(list));
   const filter = createPathFilter(readDecisions(project));
+  const allNames = new Set(entries.keys().map((name) => toProjectName(project, name)));
   const isMarked = (directory: string): boolean =>
-    directory.includes('/') && MARKER_NAMES.some((marker) => entries.has(`${directory}/${marker}`));
+    MARKER_NAMES.some((marker) => allNames.has(`${directory}/${marker}`));
   // A disposable file is a result like any other if it is copied.
-  const isExpendable = ({ name, remote }: Copy): boolean =>
+  const isExpendable = ({ name }: Copy): boolean =>
     isBytecode(name) ||
-    ((hasDisposableName(name) || listAncestors(remote.name).some(isMarked)) &&
-      !filter.isIncluded(name) &&
-      !record.base.common.has(name));
+    (isDisposable(name, isMarked) && !filter.isIncluded(name) && !record.base.common.has(name));
   const copies = [...entries.values()]
     .filter(({ kind }) => kind !== 'directory')
     .map((entry) => findCopy(project, record, entry));
@@ -203,8 +202,7 @@ function describeUnsaved(unsaved: readonly Copy[], all: readonly Copy[]): string
 
 /** Finds the local copy of a node's file. A version that has reached the caller is saved, as long as the local file is still there. */
 function findCopy(project: Project, record: SyncRecord, remote: Entry): Copy {
-  const top = listCopyNames(project.id).find((each) => remote.name.startsWith(`${each}/`));
-  const name = top === undefined ? `../${remote.name}` : remote.name.slice(top.length + 1);
+  const name = toProjectName(project, remote.name);
   const read = (root: string) =>
     isForbiddenName(name) ? undefined : orUndefined(() => readReachableEntry(root, name));
   const rejection = findRejection(record.base, name, remote);
@@ -212,4 +210,10 @@ function findCopy(project: Project, record: SyncRecord, remote: Entry): Copy {
   const directory = rejection ? rejection.directory : isCommon && project.root;
   const isSaved = !!directory && read(directory) !== undefined;
   return { name, remote, local: read(project.root), isSaved };
+}
+
+/** Makes a name in the workspace relative to the project's copy. */
+function toProjectName(project: Project, name: string): string {
+  const top = listCopyNames(project.id).find((each) => name.startsWith(`${each}/`));
+  return top === undefined ? `../${name}` : name.slice(top.length + 1);
 }

@@ -1,13 +1,10 @@
 /** Implements `dshctl fetch`. `src/project/receive/receive.ts` does the work. */
 import { existsSync } from 'node:fs';
-import { dirname, relative, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { dshctlStatuses, exitError } from '../../cli/exit-status.ts';
-import { printDiagnostic, printJson, printLines, reportError } from '../../cli/output.ts';
-import { findDecidingTask } from '../../core/detached/job.ts';
-import { cleanText } from '../../core/text/clean-text.ts';
+import { printDiagnostic, printJson, reportError } from '../../cli/output.ts';
 import { formatNames } from '../../core/text/name-list.ts';
 import { isWithin } from '../../core/text/path.ts';
-import { formatCount, formatSize } from '../../core/text/quantity.ts';
 import { type AccessCheck, loadAccessCheck } from '../../export-policy/path-access.ts';
 import { checkCommits } from '../../handover/caller/commits.ts';
 import type { HandoverRecord } from '../../handover/caller/record-format.ts';
@@ -20,18 +17,15 @@ import {
   writeRecord,
 } from '../../handover/caller/records.ts';
 import {
-  type JobReport,
   listRemoteTasks,
-  readReport,
   REPORT_DIRECTORY_NAME,
   saveReport,
 } from '../../handover/caller/report.ts';
-import type { RemoteTask } from '../../handover/protocol.ts';
 import { type JobResults, listResults, loadBase } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { describeError } from '../../os/system-error.ts';
 import { findRemoteChanges, serializeBase } from '../../project/files/base.ts';
-import { type Entry, sumSizes } from '../../project/files/entry.ts';
+import type { Entry } from '../../project/files/entry.ts';
 import { InstallError } from '../../project/receive/install.ts';
 import {
   groupByReason,
@@ -39,7 +33,7 @@ import {
   keepLargerFiles,
   selectEntries,
 } from '../../project/receive/install-plan.ts';
-import { findRealPath, readEntry, readLocalEntry } from '../../project/files/listing.ts';
+import { findRealPath, readLocalEntry } from '../../project/files/listing.ts';
 import { describeDeferred, describeShrunk, receiveResults } from '../../project/receive/receive.ts';
 import {
   createResultsDirectory,
@@ -52,29 +46,9 @@ import { InterruptedError } from '../../project/files/rsync.ts';
 import { PROTECTED_REASON } from '../../project/receive/target.ts';
 import { withoutTaskSuffix } from '../../core/detached/job-id.ts';
 import { selectRecordIds } from '../jobs/record-ids.ts';
+import { type FetchSummary, formatPath, printSummary, summarize } from './fetch-summary.ts';
 
 const CHOOSE_DIRECTORY = 'choose another directory with --into';
-
-const remarksByState = {
-  succeeded: '',
-  pending: ', unfinished',
-  running: ', unfinished',
-  failed: ', failed',
-  canceled: ', canceled',
-  unknown: ', outcome unknown',
-} as const;
-
-/** What the local directory of a job has, for `--json`. */
-interface FetchSummary {
-  readonly id: string;
-  readonly directory: string;
-  /** The state of the whole job, or `unknown` if its node has lost its record. */
-  readonly state: JobReport['state'] | 'unknown';
-  readonly files: number;
-  readonly bytes: number;
-  /** Whether all the work that the job has done so far has arrived. */
-  readonly isComplete: boolean;
-}
 
 /**
  * Copies each job's results into a directory of their own, and prints its path. A failure does not
@@ -293,29 +267,4 @@ function reportOmissions(
   if (deferred) printDiagnostic(`${deferred}; fetch again later`);
   const removed = formatNames(results.removedNames);
   if (removed) printDiagnostic(`${id} has removed ${removed}, but your project is unchanged`);
-}
-
-function summarize(
-  { id, results }: HandoverRecord,
-  tasks: readonly RemoteTask[],
-): Omit<FetchSummary, 'isComplete'> {
-  const { path, base } = results!;
-  const files = (base?.common ?? [])
-    .flatMap(([name]) => readEntry(path, name) ?? [])
-    .filter(({ kind }) => kind !== 'directory');
-  const earlier = readReport(path)?.state;
-  const final = earlier === 'pending' || earlier === 'running' ? undefined : earlier;
-  const state = findDecidingTask(tasks)?.state ?? final ?? 'unknown';
-  return { id, directory: path, state, files: files.length, bytes: sumSizes(files) };
-}
-
-function printSummary({ directory, state, files, bytes }: FetchSummary): void {
-  const totals = `${formatCount(files, 'file')}, ${formatSize(bytes)}${remarksByState[state]}`;
-  printLines([cleanText(`${formatPath(directory)} (${totals})`, Infinity)]);
-}
-
-/** Shortens a path below the working directory. */
-function formatPath(path: string): string {
-  const directory = findRealPath('.');
-  return directory && isWithin(path, directory) ? relative(directory, path) || '.' : path;
 }
