@@ -122,6 +122,19 @@ describe('a job terminates its leftovers first, and says so,', { concurrent: tru
   });
 });
 
+test.for([
+  ['sleep 1000 &', true, 122],
+  ['sleep 1000 &', false, 0],
+  ['sleep 1000 & exit 3', true, 3],
+  ['exec >/dev/null 2>&1; sleep 1000 &', true, 0],
+] as const)(
+  '%s with needsWholeOutput %s exits with %i',
+  async ([script, needsWholeOutput, status]) => {
+    const job = run(script, { graceMs: 200 }, { leftoverWaitMs: 200, needsWholeOutput });
+    expect(await job.finalFrame()).toEqual({ type: 'exited', status });
+  },
+);
+
 describe('the wait', { concurrent: true }, () => {
   test.for([
     [SIGINT, SIGINT],

@@ -72,3 +72,12 @@ test.each<[number, Partial<Task>, string | undefined]>([
   const task = { ...job.tasks[0]!, startedMs: 0, ...overrides };
   expect(checkTimeLimit({ job, task }, seconds * 1000)).toBe(due);
 });
+
+test.for([
+  [{}, 'pending'],
+  [{ isFinal: true }, 'failed'],
+] as const)('a failed start with %o leaves its task %s', ([fields, state]) => {
+  const job = createJob(1, ['pending']);
+  const result = { kind: 'not-started', status: 125, ...fields } as const;
+  expect(finishAttempt({ job, task: job.tasks[0]! }, result, 0, 1000).state).toBe(state);
+});
