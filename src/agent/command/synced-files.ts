@@ -1,4 +1,5 @@
 /** Gives a command of `dsh --sync` its files, by running `src/sync` before and after it. */
+import { withoutTaskSuffix } from '../../core/detached/job-id.ts';
 import type { StartFailure } from '../../core/command/command-state.ts';
 import { DELAY_NOTICE_MS } from '../../core/command/traffic.ts';
 import { relocate } from '../../project/copy/relocation.ts';
@@ -192,7 +193,7 @@ async function buildRequest(
     leaseMs: getLeaseMs(request),
     directory,
     argv: readCommandText(command).argv,
-    jobId: request.detached?.split('_')[0],
+    jobId: request.detached && withoutTaskSuffix(request.detached),
     umask: fields.ok ? fields.value.umask : 0o022,
     includedPaths,
     rules: await findCommandRules({ home, context, allowedPaths }, readLocalMounts()),

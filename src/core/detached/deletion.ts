@@ -1,4 +1,5 @@
 /** Decides whether a job and its logs may be deleted. */
+import { parseJobNumber } from './job-id.ts';
 import { parseDependency } from './dependencies.ts';
 import { isTaskFinished, type Job, type JobFinder } from './job.ts';
 
@@ -8,7 +9,7 @@ export function listPrerequisites(
   findJob: JobFinder,
 ): Set<Job | undefined> {
   const conditions = unfinished.flatMap(({ dependency }) => parseDependency(dependency)!);
-  return new Set(conditions.map(({ jobId }) => findJob(Number(jobId.split('_')[0]))));
+  return new Set(conditions.map(({ jobId }) => findJob(parseJobNumber(jobId))));
 }
 
 /** Returns why a job is still needed, if it is. */

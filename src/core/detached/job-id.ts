@@ -44,3 +44,18 @@ export function getIdPrefix({ user, node }: Omit<JobId, 'job'>): string {
 export function withoutTaskSuffix(id: string): string {
   return id.replace(TASK_SUFFIX_PATTERN, '');
 }
+
+/** Returns the job that has a task, or an ID that has no task as it is. */
+export function toWholeJob(id: JobId): JobId {
+  return { ...id, job: withoutTaskSuffix(id.job) };
+}
+
+/** Returns whether an ID selects only some tasks of an array. */
+export function isTaskId({ job }: JobId): boolean {
+  return JOB_ID_PATTERN.test(job) && job !== withoutTaskSuffix(job);
+}
+
+/** Returns the 41 of `newton:41_4`, or NaN for a name or a foreground job. */
+export function parseJobNumber(text: string): number {
+  return Number(withoutTaskSuffix(parseJobId(text)?.job ?? 'NaN'));
+}

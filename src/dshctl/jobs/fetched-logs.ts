@@ -1,5 +1,5 @@
 /** Finds the logs that `dshctl fetch` has copied, for a job whose node is gone. */
-import { type JobId, withoutTaskSuffix } from '../../core/detached/job-id.ts';
+import { formatJobId, type JobId, toWholeJob } from '../../core/detached/job-id.ts';
 import { orUndefined } from '../../core/result.ts';
 import { findFirstJob, hasPart, readRecord, toFileName } from '../../handover/caller/records.ts';
 import { type JobReport, listFetchedLog, readReport } from '../../handover/caller/report.ts';
@@ -14,7 +14,7 @@ export interface FetchedLogs {
 
 /** Returns the logs of a handed-over job or one of its tasks, if they have been fetched. */
 export function findFetchedLogs({ node, job }: JobId): FetchedLogs | undefined {
-  const directory = orUndefined(() => locateResults(`${node}:${withoutTaskSuffix(job)}`));
+  const directory = orUndefined(() => locateResults(formatJobId(toWholeJob({ node, job }))));
   const report = directory === undefined ? undefined : readReport(directory);
   const tasks = (report?.tasks ?? [])
     .filter(({ id }) => id === `${node}:${job}` || id.startsWith(`${node}:${job}_`))

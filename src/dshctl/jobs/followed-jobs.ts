@@ -1,5 +1,6 @@
 /** Looks up the jobs that were handed over from this machine, in order to reach their hosts. */
 import { callJobService } from '../../clients/jobs/job-client.ts';
+import { parseJobNumber } from '../../core/detached/job-id.ts';
 import type { Job } from '../../core/detached/job.ts';
 import { followRecordedJobs } from '../../handover/caller/records.ts';
 import { expectSameHost } from '../../ssh/host-identity.ts';
@@ -28,7 +29,7 @@ export async function isStandaloneHost(node: string): Promise<boolean> {
  */
 export async function findJobHost(node: string, job: string): Promise<DshctlHost> {
   const jobs = await listJobsOn(node);
-  const isNamed = ({ id, name }: Job): boolean => id === Number.parseInt(job) || name === job;
+  const isNamed = ({ id, name }: Job): boolean => id === parseJobNumber(job) || name === job;
   const source = (jobs.findLast(isNamed) ?? jobs.at(-1))?.source;
   if (source?.destination === undefined) return { node };
   await expectSameHost(source);

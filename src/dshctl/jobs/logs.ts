@@ -9,7 +9,7 @@ import { getLogDirectory, listLogSegments } from '../../clients/jobs/job-log.ts'
 import { writeAll } from '../../os/streams/print.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printDiagnostic, reportError } from '../../cli/output.ts';
-import { getIdPrefix, type JobId } from '../../core/detached/job-id.ts';
+import { getIdPrefix, isTaskId, type JobId } from '../../core/detached/job-id.ts';
 import { type FetchedLogs, findFetchedLogs } from './fetched-logs.ts';
 import { findLastLines, listLogFiles, type LogFile, type LogPosition } from './log-tail.ts';
 import { findOwnTasks } from './list.ts';
@@ -43,7 +43,7 @@ interface Position extends LogPosition {
 /** Prints the log of each task. With `follow`, returns the status of the first one that failed. */
 export async function logs(ids: readonly JobId[], options: LogsOptions): Promise<number> {
   const { follow, lines } = options;
-  const label = options.label || (ids.length > 1 && ids.some(({ job }) => job.includes('_')));
+  const label = options.label || (ids.length > 1 && ids.some(isTaskId));
   const args = [
     'logs',
     ...(follow ? ['-f'] : []),

@@ -1,14 +1,9 @@
-/** Translates the jobs that a user names to the IDs of handover records. */
+/** Translates the jobs that a user names to the IDs under which this machine keeps their results. */
 import { findFirstJob, hasPart } from '../../handover/caller/records.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { describeAmbiguity, findNamedJobs } from '../../core/detached/job-names.ts';
 import { listFollowedJobs } from './followed-jobs.ts';
-import {
-  formatJobId,
-  type JobId,
-  parseJobId,
-  withoutTaskSuffix,
-} from '../../core/detached/job-id.ts';
+import { formatJobId, type JobId, parseJobId, toWholeJob } from '../../core/detached/job-id.ts';
 import { selectOwnJobs } from './job-selection.ts';
 import { queryLocalNodeName } from './submitting-node.ts';
 
@@ -17,20 +12,20 @@ import { queryLocalNodeName } from './submitting-node.ts';
  *
  * @throws Like `selectOwnJobs`.
  */
-export async function selectRecordIds(words: readonly string[]): Promise<string[]> {
+export async function selectRecordIds(words: readonly string[]): Promise<JobId[]> {
   return await Promise.all((await selectOwnJobs(words, 'refuse')).map(toRecordId));
 }
 
-/**
- * Returns a job's ID as its record has it, such as `newton:41`. A job that was handed over to the
- * local node is listed without that prefix.
- */
-export async function toRecordId(id: JobId): Promise<string> {
-  if (id.node !== undefined) return formatJobId(await resolveName(id));
-  const qualified = formatJobId({ ...id, node: await queryLocalNodeName() });
-  return hasPart(findFirstJob(withoutTaskSuffix(qualified)), 'record')
-    ? qualified
-    : formatJobId(id);
+/** Returns a job's ID with a node if it was handed over, even to the local node, and with no name. */
+export async function toRecordId(id: JobId): Promise<JobId> {
+  if (id.node !== undefined) return resolveName(id);
+  const qualified = { ...id, node: await queryLocalNodeName() };
+  return hasPart(findSnapshotName(qualified), 'record') ? qualified : id;
+}
+
+/** Returns the name of the record of a job's snapshot, which the tasks and a chain's jobs share. */
+export function findSnapshotName(recordId: JobId): string {
+  return findFirstJob(formatJobId(toWholeJob(recordId)));
 }
 
 /** Replaces the name in `NODE:NAME` with the ID of the job that was handed over under it. */

@@ -1,14 +1,19 @@
 /** Decides which code a handed-over job runs when it is rerun. */
 import { printDiagnostic } from '../../cli/output.ts';
 import { parseDependency } from '../../core/detached/dependencies.ts';
-import { formatJobId, type JobId, withoutTaskSuffix } from '../../core/detached/job-id.ts';
+import {
+  formatJobId,
+  type JobId,
+  toWholeJob,
+  withoutTaskSuffix,
+} from '../../core/detached/job-id.ts';
 import { formatSuggestion } from '../../core/text/shell-command.ts';
-import { findFirstJob, hasPart, readRecord, withRecord } from '../../handover/caller/records.ts';
+import { hasPart, readRecord, withRecord } from '../../handover/caller/records.ts';
 import { listRemoteTasks } from '../../handover/caller/report.ts';
 import { withSession } from '../../handover/caller/session.ts';
 import { describeEdit, updateSnapshot } from '../../handover/caller/update.ts';
 import type { RemoteTask } from '../../handover/protocol.ts';
-import { toRecordId } from './record-ids.ts';
+import { findSnapshotName, toRecordId } from './record-ids.ts';
 
 /** Throws if a job would run other code than the project now has. */
 export async function checkCurrent(id: JobId, options: readonly string[]): Promise<void> {
@@ -36,8 +41,7 @@ export async function updateJob(
   if (!firstId) return [];
   if (!updated.has(firstId)) updated.set(firstId, await updateChain(firstId));
 
-  const number = (await toRecordId(id)).split(':').at(-1)!;
-  const awaited = new Set([withoutTaskSuffix(number)]);
+  const awaited = new Set([toWholeJob(await toRecordId(id)).job]);
   for (const task of updated.get(firstId)!) {
     const conditions = parseDependency(task.dependency) ?? [];
     if (conditions.some(({ jobId }) => awaited.has(withoutTaskSuffix(jobId)))) {
@@ -62,6 +66,6 @@ function updateChain(firstId: string): Promise<RemoteTask[]> {
 
 /** Returns the first job of the snapshot that a job runs in, if this machine has handed it over. */
 async function findSnapshot(id: JobId): Promise<string | undefined> {
-  const firstId = findFirstJob(withoutTaskSuffix(await toRecordId(id)));
+  const firstId = findSnapshotName(await toRecordId(id));
   return hasPart(firstId, 'record') ? firstId : undefined;
 }

@@ -1,6 +1,7 @@
 /** Implements `dshctl clean`, which is the only way in which a snapshot, a log or storage is deleted. */
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printJson, printLines, reportError } from '../../cli/output.ts';
+import { formatJobId, isTaskId } from '../../core/detached/job-id.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { formatSeconds, formatSize } from '../../core/text/quantity.ts';
 import { formatTable, type TextColumn } from '../../core/text/text-table.ts';
@@ -68,12 +69,14 @@ async function resolveWords(
   const jobNames = await selectJobNames(candidates).catch(() => new Set<string>());
   const storage = new Set(candidates.filter((each) => !jobNames.has(each)));
   const ids = await selectRecordIds(words.filter((each) => !storage.has(each)));
-  const { local = [], handedOver = [] } = Object.groupBy(new Set(ids), (id) =>
-    id.includes(':') ? 'handedOver' : 'local',
+  const task = ids.find(isTaskId);
+  if (task) throw new Error(`${formatJobId(task)} is a task; name its whole array`);
+  const { local = [], handedOver = [] } = Object.groupBy(ids, ({ node }) =>
+    node === undefined ? 'local' : 'handedOver',
   );
   return [
-    ...local.map(openLog),
-    ...openSnapshots(handedOver, force),
+    ...new Set(local.map(formatJobId)).values().map(openLog),
+    ...openSnapshots(handedOver.map(formatJobId), force),
     ...storage.values().map((word) => openStorage(word, force)),
   ];
 }

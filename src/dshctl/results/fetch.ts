@@ -9,7 +9,6 @@ import { type AccessCheck, loadAccessCheck } from '../../export-policy/path-acce
 import { checkCommits } from '../../handover/caller/commits.ts';
 import type { HandoverRecord } from '../../handover/caller/record-format.ts';
 import {
-  findFirstJob,
   locateTrash,
   readRecord,
   toFileName,
@@ -44,8 +43,7 @@ import {
 } from '../../project/copy/results-directory.ts';
 import { InterruptedError } from '../../project/files/rsync.ts';
 import { PROTECTED_REASON } from '../../project/receive/target.ts';
-import { withoutTaskSuffix } from '../../core/detached/job-id.ts';
-import { selectRecordIds } from '../jobs/record-ids.ts';
+import { findSnapshotName, selectRecordIds } from '../jobs/record-ids.ts';
 import { type FetchSummary, formatPath, printSummary, summarize } from './fetch-summary.ts';
 
 const CHOOSE_DIRECTORY = 'choose another directory with --into';
@@ -61,11 +59,10 @@ export async function fetchResults(
   { into, json = false }: { readonly into?: string; readonly json?: boolean },
 ): Promise<number> {
   if (into === '') throw exitError('--into: expected a directory', dshctlStatuses.usage);
-  // The tasks of an array share their job's results.
-  const ids = (await selectRecordIds(jobs)).map(withoutTaskSuffix);
+  const ids = await selectRecordIds(jobs);
   const summaries: FetchSummary[] = [];
   let status: number = dshctlStatuses.success;
-  for (const id of new Set(ids.map(findFirstJob))) {
+  for (const id of new Set(ids.map(findSnapshotName))) {
     try {
       const summary = await withRecord(id, (record) =>
         withSession(record, printDiagnostic, (session) => fetchJob(session, record, into)),

@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { measureLog } from '../../clients/jobs/job-log.ts';
 import { explainNeed, listPrerequisites } from '../../core/detached/deletion.ts';
-import { withoutTaskSuffix } from '../../core/detached/job-id.ts';
 import { isTaskFinished, type Job } from '../../core/detached/job.ts';
 import { isInSnapshot } from '../../core/text/snapshot-path.ts';
 import type { Inspection, Removal, StoredItem } from './stored-item.ts';
@@ -24,7 +23,6 @@ export function openLog(id: string): StoredItem {
 }
 
 async function inspectLog(id: string): Promise<Inspection> {
-  checkWholeJob(id);
   const { jobs, inspect } = await loadJobs();
   const job = jobs.find((each) => String(each.id) === id);
   if (!job) throw new Error(`you have no detached job ${id}`);
@@ -32,13 +30,8 @@ async function inspectLog(id: string): Promise<Inspection> {
 }
 
 async function removeLog(id: string): Promise<Removal> {
-  checkWholeJob(id);
   await callJobService({ op: 'delete', id });
   return { isDeleted: true, lines: [`deleted job ${id} and its log`] };
-}
-
-function checkWholeJob(id: string): void {
-  if (withoutTaskSuffix(id) !== id) throw new Error(`${id} is a task; name its whole array`);
 }
 
 async function loadJobs(): Promise<{ jobs: readonly Job[]; inspect: (job: Job) => Inspection }> {

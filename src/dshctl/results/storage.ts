@@ -1,4 +1,5 @@
 /** Lists and deletes the storage on nodes (`node-storage.ts`) for `dshctl clean`. Needs no cluster. */
+import { parseJobId } from '../../core/detached/job-id.ts';
 import { resolve } from 'node:path';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { buildHostScript } from '../../installation/installation.ts';
@@ -32,7 +33,7 @@ const TIMEOUT_MS = 3_600_000;
 
 /** Returns whether an argument of `dshctl clean` means storage rather than a job. */
 export function isStorageName(argument: string): boolean {
-  return argument.includes(':') && !/:[\d_]+$/.test(argument);
+  return argument.includes(':') && !parseJobId(argument);
 }
 
 /** Returns each storage that this machine has used. That of --node-dir is deleted only by name. */

@@ -11,6 +11,7 @@ import { join, relative } from 'node:path';
 import { reportError } from '../../cli/output.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { hasJobFile } from '../../clients/jobs/job-service-startup.ts';
+import { parseJobNumber } from '../../core/detached/job-id.ts';
 import { orUndefined } from '../../core/result.ts';
 import { isWithin } from '../../core/text/path.ts';
 import type { JobServiceRequest } from '../../core/wire/job-service.ts';
@@ -55,10 +56,6 @@ export function listChain(firstId: string): string[] {
 export function findUnusedJobNumber(node: string): number {
   const ids = listIfExists(records).filter((id) => id === `${node}:${parseJobNumber(id)}`);
   return 1 + Math.max(0, ...ids.map(parseJobNumber));
-}
-
-function parseJobNumber(id: string): number {
-  return Number(id.split(':').at(-1));
 }
 
 /** Returns a job ID for use in a name. scp, rsync and git give a colon another meaning. */
