@@ -55,6 +55,8 @@ enum {
 #define INPUT_PROBE_NAME "dsh-probe-input"
 #define OUTCOME_VARIABLE "DSH_OUTCOME_FD"
 #define STANDALONE_CLUSTER_ID "standalone"
+#define JOB_STORES_NAME "dsh-job-stores"
+#define TARGET_NODE_VARIABLE "DSH_TARGET_NODE"
 #define TUNNEL_SUFFIX ".ssh"
 #define OBSTACLE_SEPARATOR " obstacle="
 #define LEFTOVERS_MESSAGE "terminating the processes that the command has left running"

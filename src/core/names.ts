@@ -60,3 +60,12 @@ export const OUTCOME_VARIABLE = 'DSH_OUTCOME_FD';
 
 /** The ID of the one-node cluster with which a host that is no node queues handed-over jobs. */
 export const STANDALONE_CLUSTER_ID = 'standalone';
+
+/** The directory below a container's XDG_DATA_HOME that has its job stores. */
+export const JOB_STORES_NAME = 'dsh-job-stores';
+
+/**
+ * The environment variable that tells a remote dshctl the name of its own node, so that it never
+ * forwards a request again.
+ */
+export const TARGET_NODE_VARIABLE = 'DSH_TARGET_NODE';

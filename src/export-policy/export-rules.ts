@@ -7,6 +7,7 @@
  * the files that have the first property, and the exceptions to the second.
  */
 import type { ruleKinds } from '../core/wire/file-server.ts';
+import { JOB_STORES_NAME } from '../core/names.ts';
 import {
   HOME_CONFIG_DIRECTORY,
   HOME_STATE_DIRECTORY,
@@ -37,7 +38,7 @@ export function listSystemRules(isRoot: boolean): Rule[] {
   const ownDirectories = [privatePaths.temporary(), privatePaths.persistent()];
   const everyone = [
     ...toRules('secret', ['krb5cc*', '/etc/dsh/key']),
-    ...toRules('private', ['x509up_u*']),
+    ...toRules('private', ['x509up_u*', JOB_STORES_NAME]),
     ...toRules(
       'secret',
       ownDirectories.map((path) => path.replace(/\d+$/, '#')),

@@ -8,7 +8,7 @@ import * as v from 'valibot';
 import { type Infer, parseJson, unsigned } from '../core/schema.ts';
 
 /** The protocol's version. Increment it with any change of a request or response. */
-export const HANDOVER_VERSION = 3;
+export const HANDOVER_VERSION = 4;
 
 /** The first line of either end. Its form never changes. */
 export const greeting = { protocol: HANDOVER_VERSION, dsh: DSH_VERSION };

@@ -14,7 +14,7 @@ import { existsSync, statSync } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { dirname } from 'node:path';
 import * as v from 'valibot';
-import { nameInLine } from '../core/cluster/cluster-edits.ts';
+import { nameInLine, parseNodes } from '../core/cluster/cluster-edits.ts';
 import { DAEMON_SOCKET_NAME } from '../core/names.ts';
 import { orUndefined } from '../core/result.ts';
 import { type Infer, unsigned } from '../core/schema.ts';
@@ -86,9 +86,18 @@ export function findMembership({ DSH_SOCKET }: NodeJS.ProcessEnv): Membership | 
 
 /** Returns the node names in the cluster file, for use while dshd does not respond, or undefined without a cluster. */
 export function readConfiguredNodes(environment: NodeJS.ProcessEnv): string[] | undefined {
+  return readClusterText(environment)?.split('\n').map(nameInLine).filter(Boolean);
+}
+
+/** Returns the ssh destination that the cluster file gives a node, or else its name. */
+export function findDestination(name: string, environment: NodeJS.ProcessEnv): string {
+  const nodes = orUndefined(() => parseNodes(readClusterText(environment) ?? ''));
+  return nodes?.find((each) => each.name === name)?.destination ?? name;
+}
+
+function readClusterText(environment: NodeJS.ProcessEnv): string | undefined {
   const membership = orUndefined(() => findMembership(environment));
-  const { config } = membership ?? getClusterDirectories('system');
-  return readText(`${config}/cluster`)?.split('\n').map(nameInLine).filter(Boolean);
+  return readText(`${(membership ?? getClusterDirectories('system')).config}/cluster`);
 }
 
 /** Returns all memberships of this account on this host. */

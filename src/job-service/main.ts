@@ -14,6 +14,7 @@ import { orUndefined } from '../core/result.ts';
 import { parseDurationMs } from '../core/text/quantity.ts';
 import { JOB_FRAME_SOCKET } from '../core/wire/job-frames.ts';
 import { jobFiles } from '../clients/jobs/job-service-startup.ts';
+import { readLink } from '../os/read-files.ts';
 import { writeAll } from '../os/streams/print.ts';
 import { privatePaths } from '../installation/private-directory.ts';
 import { setProcessName } from '../os/processes/process-tree.ts';
@@ -29,6 +30,7 @@ import { removeExpired } from './retention.ts';
 import type { Service } from './service-state.ts';
 import { JobStore } from './store.ts';
 import { checkProcesses } from './supervision.ts';
+import { moveStoreToVolume } from './volume.ts';
 
 /** The interval between ticks, which enforce deadlines, and notice processes that have died. */
 const TICK_MS = 1000;
@@ -45,7 +47,9 @@ let lastBusyTick = 0;
 
 function openService(): Service {
   try {
-    const store = new JobStore(resolve(jobFiles.database));
+    moveStoreToVolume();
+    // SQLite puts its other files beside the target of a link.
+    const store = new JobStore(resolve(readLink(jobFiles.database) ?? jobFiles.database));
     return {
       store,
       schedule: planSchedule([], store.find, 0),

@@ -1,19 +1,15 @@
 /** Builds the commands that run dshctl on other nodes, and parses their output. */
 import { realpathSync } from 'node:fs';
-import { STANDALONE_CLUSTER_ID } from '../core/names.ts';
+import { STANDALONE_CLUSTER_ID, TARGET_NODE_VARIABLE } from '../core/names.ts';
 import { orUndefined } from '../core/result.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 import { remoteProgramCommand } from '../core/text/remote-programs.ts';
 import { quoteForShell } from '../core/text/shell-command.ts';
-import { findClusterId } from '../installation/membership.ts';
+import { listDataHomes } from '../installation/data-home.ts';
+import { formatJobHome, JOB_HOME_VARIABLE } from '../installation/job-home.ts';
+import { findClusterId, findDestination } from '../installation/membership.ts';
 import { findNativeProgram } from '../os/native-programs.ts';
 import { readUser } from '../os/user.ts';
-
-/**
- * The environment variable that tells a remote dshctl the name of its own node, so that it never
- * forwards a request again.
- */
-export const TARGET_NODE_VARIABLE = 'DSH_TARGET_NODE';
 
 interface DshctlCall {
   readonly argv: string[];
@@ -38,7 +34,8 @@ export function buildDshctlCall(
 ): DshctlCall {
   const isStandalone = destination !== undefined;
   const flags = isStandalone ? ['--no-mount', '-H', destination] : listNodeFlags(node);
-  const command = dshctlCommand(node, args, isStandalone, env);
+  const host = { name: node, destination: destination ?? findDestination(node, env) };
+  const command = dshctlCommand(host, args, isStandalone, env);
   const variables = {
     DSH_SHOW: 'internal',
     [TARGET_NODE_VARIABLE]: node,
@@ -62,13 +59,20 @@ function listNodeFlags(node: string): string[] {
 
 /** Returns the shell command that runs `dshctl ARGS` on another host. */
 export function dshctlCommand(
-  node: string,
+  { name, destination }: { readonly name: string; readonly destination: string },
   args: readonly string[],
   isStandalone = false,
   env = process.env,
 ): string {
   const clusterId = isStandalone ? STANDALONE_CLUSTER_ID : findClusterId(env);
-  return [remoteProgramCommand('dshctl', clusterId, node), ...args.map(quoteForShell)].join(' ');
+  // A container that has restarted no longer knows its XDG_DATA_HOME.
+  const [dataHome] = orUndefined(() => listDataHomes(destination)) ?? [];
+  const variable = dataHome && `${JOB_HOME_VARIABLE}=${formatJobHome(dataHome, name)}`;
+  return [
+    ...(variable ? ['env', quoteForShell(variable)] : []),
+    remoteProgramCommand('dshctl', clusterId, name),
+    ...args.map(quoteForShell),
+  ].join(' ');
 }
 
 /** The limit on a text from another host: enough for a message that ends with a command to copy. */

@@ -146,8 +146,8 @@ static void reset_signals(void)
  */
 static void filter_environment(void)
 {
-	static const char *const prefixes[] = {
-		"HOME=", "USER=", "LOGNAME=", "SHELL=", "LANG=", "LC_", "TZ=", "DSH_", NULL};
+	static const char *const prefixes[] = {"HOME=", "USER=", "LOGNAME=",       "SHELL=", "LANG=",
+	                                       "LC_",   "TZ=",   "XDG_DATA_HOME=", "DSH_",   NULL};
 	/* For packaging/system-node. */
 	const char *search_path = getenv("PATH");
 	if (search_path != NULL)

@@ -4,11 +4,11 @@ import type { StartFailure } from '../../core/command/command-state.ts';
 import type { RunnerPlacement } from '../../core/command/placement.ts';
 import { createCredentialFilter, listWithheld } from '../../core/credentials.ts';
 import { orUndefined } from '../../core/result.ts';
-import { formatSuggestion, listShellOptions } from '../../core/text/shell-command.ts';
+import { formatSuggestion, suggestDshctl } from '../../core/text/shell-command.ts';
 import { editCommandText, readCommandText } from '../../core/wire/command.ts';
 import { fromBytes, readStrings } from '../../os/processes/process-attributes.ts';
 import { identifyHost, readHostIdentity } from '../../ssh/host-identity.ts';
-import { TARGET_NODE_VARIABLE } from '../../ssh/remote-dshctl.ts';
+import { TARGET_NODE_VARIABLE } from '../../core/names.ts';
 import { isTrusted, reportWithheld } from '../../ssh/trust.ts';
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { logIfBug } from '../log.ts';
@@ -113,8 +113,7 @@ export function omitCredentials(command: Uint8Array): Uint8Array {
 }
 
 function refuse(request: JobRequest, { destination, suggestion }: RunnerPlacement): StartFailure {
-  const options = listShellOptions(request.remoteShell);
-  const trust = formatSuggestion(['dshctl', 'trust', ...options, destination]);
+  const trust = suggestDshctl('trust', request.remoteShell, destination);
   const hint = suggestion ? ` (did you mean ${suggestion}?)` : '';
   const reason = isQuery(request)
     ? `not a node, and no job was handed over to it${hint}`

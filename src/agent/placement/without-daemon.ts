@@ -1,5 +1,6 @@
 /** Places the commands that no daemon can place: on a host that the user has named, or locally. */
 import { hostname } from 'node:os';
+import { quoteIfNeeded, suggestDshctl } from '../../core/text/shell-command.ts';
 import { DEFAULT_POOL } from '../../core/cluster/cluster.ts';
 import { formatResourceLock } from '../../core/state/resource-locks.ts';
 import { findNearest } from '../../core/text/nearest.ts';
@@ -57,11 +58,11 @@ export function placeOnNamedHost(
   const members = new Map(nodes.map((node) => [node.name, node]));
   const outsiders = only.filter((name) => !members.has(name));
   if (outsiders.length > 0 && (needsQueue(request) || outsiders.length < only.length)) {
-    const host = suggestSshUrl(outsiders[0]!) ?? outsiders[0];
+    const host = suggestSshUrl(outsiders[0]!) ?? outsiders[0]!;
     // A node is trusted, so this advice must not be followed for a rented host.
-    const join = `if it is your own machine, run dshctl up ${host}`;
+    const join = `if it is your own machine, run ${suggestDshctl('up', request.remoteShell, host)}`;
     const advice = needsQueue(request)
-      ? `to queue for it, use --detach=${host} instead of -H, or ${join}`
+      ? `to queue for it, use ${quoteIfNeeded(`--detach=${host}`)} instead of -H, or ${join}`
       : `to compare it with nodes, ${join}`;
     return { kind: 'refused', reason: `${reason} (${advice})` };
   }

@@ -79,7 +79,7 @@ export async function startTransport(
 
   const failure = await logins.logIn('start', true);
   if (failure) {
-    stop(appendFix(target.destination, failure.reason));
+    stop(appendFix(target, failure.reason));
     const reason = await exited;
     throw failure.mayBeIncompatible ? new IncompatibleRunnerError(reason) : new Error(reason);
   }
@@ -100,8 +100,12 @@ export async function startTransport(
  * Appends the fix to the reason for a failed login. ssh's own message is enough for a network
  * error, but does not say that dsh cannot prompt.
  */
-function appendFix(destination: string, reason: string): string {
-  const error = explainSshError(destination, reason);
+function appendFix({ remoteShell, destination }: SshTarget, reason: string): string {
+  const error = explainSshError(
+    remoteShell.length > 0 ? remoteShell : ['ssh'],
+    destination,
+    reason,
+  );
   if (!error || error.check === 'connection') return reason;
   return `${reason.replace(/\.$/, '')}; ${error.fix}`;
 }

@@ -6,6 +6,7 @@ import { parseJson } from '../../core/schema.ts';
 import { decodeResponse, type JobServiceRequest } from '../../core/wire/job-service.ts';
 import {
   hasJobFile,
+  hasJobStore,
   jobFiles,
   startJobService,
   stopOutdatedService,
@@ -60,7 +61,7 @@ export async function callJobService<Op extends keyof Responses>(
   { socketPath, signal }: CallOptions = {},
 ): Promise<Responses[Op]> {
   const addsJob = request.op === 'submit' || request.op === 'follow';
-  if (!socketPath && !addsJob && !hasJobFile('database')) return [] as never;
+  if (!socketPath && !addsJob && !hasJobStore()) return [] as never;
 
   // For a submission, the service makes way by itself.
   if (request.op === 'follow' || request.op === 'erase') await stopOutdatedService();

@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { SERVICE_STARTER_NAME } from '../../core/names.ts';
 import { readInstallationTimeMs } from '../../installation/installation.ts';
+import { findJobHome } from '../../installation/job-home.ts';
 import { readPeerPid } from '../../os/sockets/unix-sockets.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
@@ -19,6 +20,7 @@ export const jobFiles = {
   socket: 'service.sock',
   database: 'jobs.db',
   log: 'service.log',
+  logs: 'logs',
 } as const;
 
 /**
@@ -32,6 +34,13 @@ export function hasJobFile(file: keyof typeof jobFiles): boolean {
   if (parent === undefined) return false;
   const directory = verifyPrivateDirectory(privatePaths.jobs());
   return directory !== undefined && existsSync(`${directory}/${jobFiles[file]}`);
+}
+
+/** Returns whether there is a database, even if a container's restart has erased the link to it. */
+export function hasJobStore(): boolean {
+  if (hasJobFile('database')) return true;
+  const home = isInRemoteCommand() ? undefined : findJobHome();
+  return home !== undefined && existsSync(`${home}/${jobFiles.database}`);
 }
 
 /** Starts the service with a native `client` unless it is running, or throws a one-line error. */
@@ -73,9 +82,13 @@ export async function stopOutdatedService(): Promise<void> {
   if (!hasJobFile('socket')) return;
   const path = `${privatePaths.jobs()}/${jobFiles.socket}`;
   const startedMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Infinity;
-  if (!(startedMs < readInstallationTimeMs())) return;
+  if (startedMs < readInstallationTimeMs()) await stopJobService();
+}
 
-  const socket = connect(path);
+/** Stops the service if it is running. The jobs continue. */
+export async function stopJobService(): Promise<void> {
+  if (!hasJobFile('socket')) return;
+  const socket = connect(`${privatePaths.jobs()}/${jobFiles.socket}`);
   try {
     await once(socket, 'connect');
     const pid = readPeerPid(socket);

@@ -36,5 +36,14 @@ export function formatSuggestion(argv: readonly string[]): string {
 /** Returns the options with which a suggested command uses the same remote shell. */
 export function listShellOptions(remoteShell: readonly string[]): string[] {
   const shell = formatSuggestion(remoteShell);
-  return shell === 'ssh' ? [] : ['-e', shell];
+  return shell === 'ssh' || shell === '' ? [] : ['-e', shell];
+}
+
+/** Returns `dshctl SUBCOMMAND ARGS`, for a subcommand that must log in the same way. */
+export function suggestDshctl(
+  subcommand: string,
+  remoteShell: readonly string[],
+  ...args: readonly string[]
+): string {
+  return formatSuggestion(['dshctl', subcommand, ...listShellOptions(remoteShell), ...args]);
 }

@@ -1,4 +1,5 @@
 /** Diagnoses ssh failures from their error messages. */
+import { formatSuggestion, quoteIfNeeded } from './shell-command.ts';
 
 /** Why ssh could not run a command, and what to do about it. Each text is one line. */
 export interface SshError {
@@ -14,17 +15,34 @@ export interface SshError {
  * @param reason The line of `stderr` to quote.
  */
 export function explainSshError(
+  remoteShell: readonly string[],
   destination: string,
   stderr: string,
   reason = stderr,
 ): SshError | undefined {
   const rule = rules.find(({ pattern }) => pattern.test(stderr));
+  const values: Readonly<Record<string, string>> = {
+    HOST: destination,
+    WORD: quoteIfNeeded(destination),
+    LOGIN: formatSuggestion([...remoteShell, destination]),
+    COPY_ID: suggestCopyId(remoteShell, destination),
+    REASON: reason,
+  };
   const fill = (text: string): string =>
-    text.replaceAll('HOST', () => destination).replace('REASON', () => reason);
+    text.replaceAll(/\b(?:HOST|WORD|LOGIN|COPY_ID|REASON)\b/g, (name) => values[name]!);
   if (!rule) return undefined;
   const url = rule.check === 'connection' ? suggestSshUrl(destination) : undefined;
   const fix = url ? `to give a port, write ${url}` : fill(rule.fix);
   return { check: rule.check, problem: fill(rule.problem), fix };
+}
+
+/** Returns the ssh-copy-id command for a host, with those options of the remote shell that both have. */
+export function suggestCopyId(remoteShell: readonly string[], destination: string): string {
+  const options = remoteShell.flatMap((word, at) => {
+    const [, option, value] = /^(-[Fiop])(.*)$/s.exec(word) ?? [];
+    return option ? [option, value || (remoteShell[at + 1] ?? '')] : [];
+  });
+  return formatSuggestion(['ssh-copy-id', ...options, destination]);
 }
 
 /**
@@ -40,7 +58,7 @@ export function suggestSshUrl(destination: string): string | undefined {
 export const rejectionPattern =
   /Permission denied \(|authentication failures|Host key verification failed|^Access denied/i;
 
-/** A template, in which HOST stands for the ssh destination, and REASON for the quoted line. */
+/** A template, whose words in capitals `explainSshError` replaces. */
 interface Rule extends SshError {
   /** Matches the stderr of ssh. */
   readonly pattern: RegExp;
@@ -61,27 +79,27 @@ const rules: readonly Rule[] = [
     pattern: /HOST IDENTIFICATION HAS CHANGED|host key .*has changed/i,
     check: 'host-key',
     problem: 'the host key of HOST has changed since ssh stored it',
-    fix: 'if the host was reinstalled, run ssh-keygen -R HOST, then ssh HOST and verify the key; otherwise find out why first',
+    fix: 'if the host was reinstalled, run ssh-keygen -R WORD, then LOGIN and verify the key; otherwise find out why first',
   },
   {
     // A non-interactive ssh rejects unknown host keys.
     pattern: /Host key verification failed|host key is known/,
     check: 'host-key',
     problem: 'the host key of HOST is not known to the local ssh',
-    fix: 'run ssh HOST once and verify the key, or add it to /etc/ssh/ssh_known_hosts for all users',
+    fix: 'run LOGIN once and verify the key, or add it to /etc/ssh/ssh_known_hosts for all users',
   },
   {
     pattern: /Permission denied \(|Too many authentication failures/,
     check: 'login',
-    problem: 'ssh HOST needs a password: REASON',
-    fix: 'run ssh-copy-id HOST; if your key is already installed, load it (ssh-add) and run chmod 700 ~/.ssh on the host; if the host accepts no keys, open a ControlMaster first',
+    problem: 'LOGIN needs a password: REASON',
+    fix: 'run COPY_ID; if your key is already installed, load it (ssh-add) and run chmod 700 ~/.ssh on the host; if the host accepts no keys, open a ControlMaster first',
   },
   {
     // The end of ssh's usage message.
     pattern: /destination \[command|\[-Q query_option\]/,
     check: 'login',
     problem: "ssh rejects the destination 'HOST' or an option",
-    fix: 'ssh expects [USER@]HOST or ssh://[USER@]HOST[:PORT]',
+    fix: 'ssh expects [user@]host or ssh://[user@]host[:port]',
   },
   {
     // The messages of cmd.exe and PowerShell.

@@ -2,6 +2,7 @@
  * The checks of `dshctl doctor`. They turn the facts that the probe program (`probe.ts`) has
  * collected on each node into findings with fixes.
  */
+import { suggestDshctl } from '../../core/text/shell-command.ts';
 import {
   DEGRADED_FIX,
   describeDegradedNode,
@@ -51,6 +52,7 @@ type NodeCheck = (node: ExaminedNode) => Diagnosis;
 
 /** A node whose probe has succeeded. */
 export interface ExaminedNode extends Host {
+  readonly remoteShell: readonly string[];
   readonly facts: NodeFacts;
   /**
    * The node's clock minus the local clock. This is a conservative estimate: the true skew may be
@@ -92,7 +94,7 @@ export function findProblems(
   ];
 }
 
-function checkVersion({ name, facts }: ExaminedNode, version: string): Diagnosis {
+function checkVersion({ name, remoteShell, facts }: ExaminedNode, version: string): Diagnosis {
   const installed = facts.dshVersion ?? version;
   const running = facts.daemon.about?.version ?? installed;
   if (installed === version && running === installed) return undefined;
@@ -102,17 +104,17 @@ function checkVersion({ name, facts }: ExaminedNode, version: string): Diagnosis
       : `dsh ${installed} is installed, but the local node has ${version}`;
   const newest = [installed, running].find((each) => encodeVersion(each) > encodeVersion(version));
   const fix = newest
-    ? `install dsh ${newest} locally, then run dshctl up`
-    : `run dshctl up ${name}`;
+    ? `install dsh ${newest} locally, then run ${suggestDshctl('up', remoteShell)}`
+    : `run ${suggestDshctl('up', remoteShell, name)}`;
   return { problem, fix };
 }
 
-function checkDaemon({ name, facts }: ExaminedNode): Diagnosis {
+function checkDaemon({ name, remoteShell, facts }: ExaminedNode): Diagnosis {
   const { state, sockets } = facts.daemon;
   const locations = sockets.join(' or ');
   if (state === 'running') return undefined;
   if (state === 'absent') {
-    const fix = `run dshctl up ${name}, or systemctl start dshd on ${name}`;
+    const fix = `run ${suggestDshctl('up', remoteShell, name)}, or systemctl start dshd on ${name}`;
     const precondition = facts.isKilledAtLogout ? 'fix the logout problem first; then ' : '';
     return { problem: `dshd is not running at ${locations}`, fix: precondition + fix };
   }
@@ -180,7 +182,7 @@ function createSettingCheck(
 ): NodeCheck {
   return createOutlierCheck(nodes, read, (_node, typical) => ({
     problem: `its ${name} differs from that of ${typical.name}, so their daemons ignore each other`,
-    fix: `run dshctl up; or give it the ${name} of ${typical.name}, and run systemctl restart dshd`,
+    fix: `run ${suggestDshctl('up', typical.remoteShell)}; or give it the ${name} of ${typical.name}, and run systemctl restart dshd`,
   }));
 }
 

@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isVariableOn } from '../../core/text/boolean.ts';
 import { validate } from '../../core/schema.ts';
-import { quoteForShell } from '../../core/text/shell-command.ts';
+import { quoteForShell, suggestDshctl } from '../../core/text/shell-command.ts';
 import { isWritable } from '../../os/read-files.ts';
 import { removeTree } from '../../os/write-files.ts';
 import { dshexecCommand } from '../../ssh/remote-shell.ts';
@@ -120,14 +120,16 @@ async function probeNode(
 
   const [, line = ''] = result.stdout.split(FACTS_PREFIX);
   const output = parseRemoteJson(line);
-  if (output === undefined) return diagnoseSshFailure(host, result);
+  if (output === undefined) return diagnoseSshFailure(host, shell, result);
   const parsed = validate(nodeFactsSchema, output);
   if (!parsed.ok) {
     const problem = `its dshd responded in an unknown format (${parsed.reason})`;
-    return { check: 'version', node: host.name, problem, fix: `run dshctl up ${host.name}` };
+    const fix = `run ${suggestDshctl('up', shell.argv, host.name)}`;
+    return { check: 'version', node: host.name, problem, fix };
   }
   const facts = parsed.value;
-  return { ...host, facts, skewMs: estimateMinSkewMs(facts, sentMs, receivedMs) };
+  const skewMs = estimateMinSkewMs(facts, sentMs, receivedMs);
+  return { ...host, remoteShell: shell.argv, facts, skewMs };
 }
 
 function buildProbeRequest(sentinelDirectory: string | undefined): ProbeRequest {

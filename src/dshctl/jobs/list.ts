@@ -189,7 +189,7 @@ async function queryNodeJobs(
   const result = await runOnHost(
     host,
     shell,
-    dshctlCommand(host.name, ['jobs', '--json', ...filterArgs]),
+    dshctlCommand(host, ['jobs', '--json', ...filterArgs]),
   );
   if (result.status !== 0) return failureReason(result);
   // Login scripts may have printed other lines.

@@ -7,12 +7,12 @@ import { printJson, printLines, reportError, printDiagnostic } from '../../cli/o
 import {
   formatJobId,
   type JobId,
-  parseJobId,
+  parseJobNumber,
   withoutTaskSuffix,
 } from '../../core/detached/job-id.ts';
 import { findOwnTasks, POLL_WAIT_MS } from './list.ts';
 import type { RemoteTask } from '../../handover/protocol.ts';
-import { TARGET_NODE_VARIABLE } from '../../ssh/remote-dshctl.ts';
+import { TARGET_NODE_VARIABLE } from '../../core/names.ts';
 import { checkCurrent, updateJob } from './rerun-snapshot.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
@@ -93,7 +93,7 @@ async function rerunRemote(id: JobId, change: RerunChange): Promise<string[]> {
   const args = ['rerun', ...optionsByChange[change]];
   const started = await queryJobsOn(id, args, v.object({ id: v.string() }));
   // `id` may be a name.
-  const number = Number.parseInt(parseJobId(started[0]?.id ?? '')?.job ?? id.job);
+  const number = parseJobNumber(started[0]?.id ?? id.job);
   // The service does not poll for a job that it has seen finish.
   for (const { source } of await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: 0 })) {
     if (source && source.node === id.node && source.id === number) {

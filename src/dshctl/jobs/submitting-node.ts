@@ -2,7 +2,8 @@
 import { hostname } from 'node:os';
 import * as v from 'valibot';
 import { validate } from '../../core/schema.ts';
-import { parseRemoteJson, TARGET_NODE_VARIABLE } from '../../ssh/remote-dshctl.ts';
+import { TARGET_NODE_VARIABLE } from '../../core/names.ts';
+import { parseRemoteJson } from '../../ssh/remote-dshctl.ts';
 import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
 import { ReportedFailure } from '../../cli/exit-status.ts';
 import { runDshctlOn } from '../../ssh/remote-command.ts';

@@ -1,5 +1,6 @@
 /** Lists the hosts of a cluster, and names the new ones. */
 import { hostname } from 'node:os';
+import { formatSuggestion } from '../../core/text/shell-command.ts';
 import type { ClusterNode } from '../../core/cluster/cluster.ts';
 import { findMembership } from '../../installation/membership.ts';
 import { exitError, dshctlStatuses } from '../../cli/exit-status.ts';
@@ -35,7 +36,7 @@ function rejectCommaLists(destinations: readonly string[]): void {
   const list = destinations.find((each) => each.includes(','));
   if (list === undefined) return;
   const hosts = destinations.flatMap((each) => each.split(',')).filter(Boolean);
-  const fix = `separate hosts with spaces: dshctl up ${hosts.join(' ')}`;
+  const fix = `separate hosts with spaces: ${formatSuggestion(['dshctl', 'up', ...hosts])}`;
   throw exitError(`'${list}': ${fix}`, dshctlStatuses.usage);
 }
 

@@ -1,6 +1,7 @@
 /** Inspects a host before anything on it is changed, and decides how to install dsh. */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
+import { formatSuggestion, suggestDshctl } from '../../core/text/shell-command.ts';
 import { encodeVersion } from '../../core/wire/packet.ts';
 import {
   buildHostScript,
@@ -77,10 +78,10 @@ export async function probeHost(
   const [identity] = facts('identity');
   // The script prints this fact last.
   if (identity === undefined) {
-    const { problem, fix } = diagnoseSshFailure(host, result);
+    const { problem, fix } = diagnoseSshFailure(host, shell, result);
     throw new Error(`${problem}; ${fix}`, { cause: result.stderr });
   }
-  if (isSystem && facts('uid')[0] !== '0') throw new Error(explainUnprivilegedLogin(host));
+  if (isSystem && facts('uid')[0] !== '0') throw new Error(explainUnprivilegedLogin(host, shell));
   // The setup program reports a record that cannot be read, before it changes anything.
   const record = membershipFormat.parse(facts('membership')[0] ?? '');
   const membership = record.ok ? record.value : undefined;
@@ -88,11 +89,11 @@ export async function probeHost(
 }
 
 /** Explains why a host cannot join a system-wide cluster. Its daemon would be a single-user one, on other ports. */
-function explainUnprivilegedLogin({ destination }: Host): string {
+function explainUnprivilegedLogin({ destination }: Host, { argv }: RemoteShell): string {
   const asRoot = destination.replace(/^(ssh:\/\/)?(?:.*@)?/, '$1root@');
   return [
-    `a system-wide cluster needs a login as root, but ssh ${destination} logs in as another user`,
-    `run dshctl up ${asRoot}, or set up dshd on that host by hand (see dshd(8)), or run dshctl up as an ordinary user for a single-user cluster`,
+    `a system-wide cluster needs a login as root, but ${formatSuggestion([...argv, destination])} logs in as another user`,
+    `run ${suggestDshctl('up', argv, asRoot)}, or set up dshd on that host by hand (see dshd(8)), or run dshctl up as an ordinary user for a single-user cluster`,
   ].join('; ');
 }
 

@@ -99,6 +99,6 @@ function classifyFailure(destination: string, error: Error): Partial<RepairAttem
   if (typeof cause !== 'string') return { failure: 'unrepairable', problem, rejections: 0 };
   const rejections = 1 + (readAttempt(destination)?.rejections ?? 0);
   if (rejectionPattern.test(cause)) return { failure: 'rejected', problem, rejections };
-  const isOffline = explainSshError(destination, cause)?.check === 'connection';
+  const isOffline = explainSshError([], destination, cause)?.check === 'connection';
   return { failure: 'unavailable', problem: isOffline ? undefined : problem };
 }

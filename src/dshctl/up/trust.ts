@@ -6,7 +6,7 @@ import { print, printLines, reportError } from '../../cli/output.ts';
 import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
 import { orUndefined } from '../../core/result.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
-import { quoteIfNeeded } from '../../core/text/shell-command.ts';
+import { suggestDshctl } from '../../core/text/shell-command.ts';
 import { readConfiguredNodes } from '../../installation/membership.ts';
 import {
   locateTrustList,
@@ -43,7 +43,7 @@ export async function trust(
   for (const destination of destinations) {
     try {
       const entry = await identify({ destination, remoteShell });
-      printLines([cleanText(await (remove ? revoke(entry) : grant(entry)), Infinity)]);
+      printLines([cleanText(await (remove ? revoke(entry, remoteShell) : grant(entry)), Infinity)]);
     } catch (error) {
       status = reportError(error);
     }
@@ -78,7 +78,10 @@ function grant(entry: Entry): string {
 }
 
 /** Revokes the trust in what a destination leads to now, and in all that it has led to. */
-async function revoke({ destination, identity }: Entry): Promise<string> {
+async function revoke(
+  { destination, identity }: Entry,
+  remoteShell: readonly string[],
+): Promise<string> {
   const isRevoked = (each: Entry): boolean =>
     each.destination === destination || each.identity === identity;
   const revoked = (await readTrustList()).hosts.filter(isRevoked);
@@ -87,7 +90,7 @@ async function revoke({ destination, identity }: Entry): Promise<string> {
   }
   if ((await listNodeNames()).includes(destination)) {
     throw new Error(
-      `${destination} is a node of your cluster; to stop trusting it, run dshctl down ${quoteIfNeeded(destination)}`,
+      `${destination} is a node of your cluster; to stop trusting it, run ${suggestDshctl('down', remoteShell, destination)}`,
     );
   }
 
@@ -118,7 +121,7 @@ export async function expectPinned({ name, destination }: Host, remoteShell: rea
   const { identity } = await identify({ destination, remoteShell });
   if (!pin || pin.identity === identity) return;
   throw new Error(
-    `it was ${pin.identity}, but now leads to ${identity}; to make that a node, run dshctl up ${name}; otherwise run dshctl down ${name}`,
+    `it was ${pin.identity}, but now leads to ${identity}; to make that a node, run ${suggestDshctl('up', remoteShell, name)}; otherwise run ${suggestDshctl('down', remoteShell, name)}`,
   );
 }
 

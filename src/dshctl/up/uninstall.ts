@@ -251,7 +251,7 @@ async function runScript({ host, shell }: Target, script: string): Promise<HostR
   const reason =
     host.isLocal || result.status === 1
       ? failureReason(result)
-      : diagnoseSshFailure(host, result).problem;
+      : diagnoseSshFailure(host, shell, result).problem;
   return { name: host.name, isDone: false, text: reason };
 }
 

@@ -44,7 +44,7 @@ export async function withdraw(
   }
   if (ids.length === 0 && !isStandalone) return;
   const args = ['__withdraw', ...(isForced ? ['--force'] : []), ...ids];
-  const command = dshctlCommand(host.name, args, isStandalone);
+  const command = dshctlCommand(host, args, isStandalone);
   const result = await runOnHost(host, shell, command);
   if (result.status !== NOT_FOUND_STATUS) expectSuccess(result);
 }

@@ -105,7 +105,13 @@ async function createRemoteSnapshot(
 ): Promise<{ project: Upload; environments: Upload[] }> {
   const { destination } = session.peer.host;
   const [lastDataHome = ''] = listDataHomes(destination);
-  const created = await session.call('create', project.root, environmentNames, lastDataHome);
+  const created = await session.call(
+    'create',
+    project.root,
+    environmentNames,
+    lastDataHome,
+    session.node,
+  );
   const notice = await recordDataHome(destination, created.dataHome);
   if (notice) session.notify?.(notice);
 

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { STANDALONE_CLUSTER_ID } from '../../core/names.ts';
-import { quoteForShell, quoteIfNeeded } from '../../core/text/shell-command.ts';
+import { quoteForShell, suggestDshctl } from '../../core/text/shell-command.ts';
 import { installationRoot } from '../../installation/installation.ts';
 import { recordUsedHost } from '../../installation/used-hosts.ts';
 import { runProcess, startProcess } from '../../os/processes/child-process.ts';
@@ -69,7 +69,7 @@ export function withSession<Value>(
     const login = await openFilteredLogin(host, shell);
     const { call, close } = await (isStandalone
       ? startStandaloneServer(login, argv, notify)
-      : startServer(login, false));
+      : startServer(login, argv, false));
     const onProgress = (text: string) => notify?.(`${host.name}: copied ${text}`);
     const peer = isatty(2) ? { ...login, onProgress } : login;
     return use({ node: host.name, peer, notify, call }).finally(close);
@@ -87,7 +87,7 @@ async function startStandaloneServer(
     remoteShell,
     node: { name, clusterId: STANDALONE_CLUSTER_ID },
   });
-  const server = await startServer(login, true);
+  const server = await startServer(login, remoteShell, true);
   if (!(await server.greet())?.needsInstall) return server;
 
   await server.close();
@@ -96,13 +96,17 @@ async function startStandaloneServer(
   const argv = [dshctl, '__install', '--', destination, ...remoteShell];
   const { status, stderr } = await runProcess(argv, {});
   if (status !== 0) throw new Error(`${name}: ${stderr.trim().replace(/^dshctl: /, '')}`);
-  return startServer(login, true);
+  return startServer(login, remoteShell, true);
 }
 
-async function startServer({ host, env }: FilteredLogin, isStandalone: boolean): Promise<Server> {
+async function startServer(
+  { host, env }: FilteredLogin,
+  remoteShell: readonly string[],
+  isStandalone: boolean,
+): Promise<Server> {
   const dshctl = host.isLocal
     ? quoteForShell(`${installationRoot()}/bin/dshctl`)
-    : dshctlCommand(host.name, [], isStandalone);
+    : dshctlCommand(host, [], isStandalone);
   const limitBytes = readListingLimitBytes();
   const argv = ['sh', '-c', FILTER_SCRIPT, 'sh', 'node', dshctl, '__handover'];
   const server = await startProcess(argv, { env });
@@ -119,7 +123,7 @@ async function startServer({ host, env }: FilteredLogin, isStandalone: boolean):
     const { value: line } = await responses.next();
     // A session that ends successfully, but without a greeting, has not understood this one.
     const [status] = line ? [0] : await exited;
-    if (status === 0) return findMismatch(host, line ?? '');
+    if (status === 0) return findMismatch(host, remoteShell, line ?? '');
     return { message: await explainExit(), needsInstall: status === NOT_FOUND_STATUS };
   }
 
@@ -165,12 +169,16 @@ async function* splitLines(
 }
 
 /** Returns what to do about a node whose first line is not this version's greeting. */
-function findMismatch({ name }: Host, line: string): Obstacle | undefined {
+function findMismatch(
+  { name }: Host,
+  remoteShell: readonly string[],
+  line: string,
+): Obstacle | undefined {
   const node = parseGreeting(line);
   if (node?.protocol === HANDOVER_VERSION) return undefined;
   const isNewer = node !== undefined && node.protocol > HANDOVER_VERSION;
   const message = isNewer
     ? `its dsh, ${node.dsh}, is newer than this one, ${DSH_VERSION}; install that version on this machine`
-    : `its dsh is older than this one, ${DSH_VERSION}; run dshctl up ${quoteIfNeeded(name)}`;
+    : `its dsh is older than this one, ${DSH_VERSION}; run ${suggestDshctl('up', remoteShell, name)}`;
   return { message, needsInstall: !isNewer };
 }

@@ -1,6 +1,7 @@
 /** Finds the nodes that this one can log in to with its own credentials. */
 import { hostname } from 'node:os';
 import pMap from 'p-map';
+import { suggestCopyId } from '../../core/text/ssh-errors.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import type { Request } from '../../core/wire/request.ts';
 import { runProcess } from '../../os/processes/child-process.ts';
@@ -36,7 +37,8 @@ async function probeNode(
 
   const reason = self ? undefined : await tryLogin(remoteShell, destination);
   if (reason === undefined) return { name, self, isUsable: true };
-  const problem = `cannot reach ${name} without your ssh agent: ${reason} (on ${hostname()}, try ssh-copy-id ${destination})`;
+  const copyId = suggestCopyId(splitRemoteShellCommand(remoteShell), destination);
+  const problem = `cannot reach ${name} without your ssh agent: ${reason} (on ${hostname()}, try ${copyId})`;
   return { name, self, isUsable: false, problem };
 }
 

@@ -7,7 +7,6 @@ import { existsSync } from 'node:fs';
 import { machine } from 'node:os';
 import { locateStandaloneSocket, startStandaloneDaemon } from '../../clients/daemon/standalone.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
-import { startJobService } from '../../clients/jobs/job-service-startup.ts';
 import { formatId, isTaskFinished } from '../../core/detached/job.ts';
 import { JOB_SUPERVISOR_NAME } from '../../core/names.ts';
 import { findVariable } from '../../core/wire/command.ts';
@@ -33,6 +32,7 @@ import {
   type NodeEnvironment,
   readNodeEnvironment,
 } from './job-environment.ts';
+import { prepareJobStore } from './job-store.ts';
 import { listPrerequisites } from './prerequisites.ts';
 import { probeNodes, type Reachability, type ReachabilityRequest } from './reachability.ts';
 import { createLinks } from './relocation.ts';
@@ -50,6 +50,8 @@ interface PendingSubmission {
   readonly directory: string;
   /** The environments of a new snapshot. Absent if the job joins a chain, whose snapshot must stay. */
   readonly environments?: readonly string[];
+  /** The start of the job service, which overlaps the upload. */
+  readonly jobStore?: Promise<void>;
   /** The job's ID, once the job service has accepted it. */
   id?: number;
 }
@@ -66,18 +68,20 @@ const handlers = {
     reachability = probeNodes(options ?? { remoteShell: 'ssh', only: [], exclude: [] });
     login = readNodeEnvironment();
     // These overlap the upload, and `submit` reports their errors.
-    void Promise.allSettled([reachability, login, startJobService()]);
+    void Promise.allSettled([reachability, login]);
     return machine();
   },
   identify: (paths: readonly string[]) => paths.map(identify),
   hasProgram: async (name: string, systemDirectories: readonly string[]) =>
     findProgram(name, listNodeSearchPath(await login, systemDirectories)) !== undefined,
   listPrerequisites,
-  async create(root: string, environments: readonly string[], lastDataHome: string) {
+  async create(root: string, environments: readonly string[], lastDataHome: string, node: string) {
     const variable = fromBytes(findVariable((await login).variables, 'XDG_DATA_HOME') ?? '');
     const dataHome = store.chooseDataHome(variable, lastDataHome);
     const copies = store.createSnapshot(dataHome, root, environments);
-    pending = { directory: copies[0].path, environments };
+    const jobStore = prepareJobStore(dataHome, node);
+    void Promise.allSettled([jobStore]);
+    pending = { directory: copies[0].path, environments, jobStore };
     return { dataHome, copies };
   },
   join(directory: string) {
@@ -98,7 +102,8 @@ const handlers = {
     })),
   install: store.installEnvironment,
   async submit(handover: Handover) {
-    const { directory, environments } = pending!;
+    const { directory, environments, jobStore } = pending!;
+    await jobStore;
     if (environments) store.commitSnapshot(directory, environments);
     const response = await submitSnapshot(directory, handover, await reachability, await login);
     pending!.id = response.id;

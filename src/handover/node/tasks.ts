@@ -1,7 +1,8 @@
 /** Tells the caller about the tasks that run in a snapshot, and offers it their logs. */
-import { linkSync, mkdtempSync } from 'node:fs';
+import { linkSync, mkdirSync, mkdtempSync } from 'node:fs';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { getLogDirectory, listLogSegments } from '../../clients/jobs/job-log.ts';
+import { jobFiles } from '../../clients/jobs/job-service-startup.ts';
 import { formatTaskId, type Job, type JobTask, listTasks } from '../../core/detached/job.ts';
 import { getOutcome } from '../../core/detached/transitions.ts';
 import { isWithin } from '../../core/text/path.ts';
@@ -33,7 +34,10 @@ export async function listTasksIn(root: string): Promise<RemoteTask[]> {
 export async function linkLogs(root: string): Promise<{ directory: string; names: string[] }> {
   const tasks = listTasks(await listJobsIn(root));
   if (tasks.length === 0) return { directory: '', names: [] };
-  const directory = mkdtempSync(`${privatePaths.jobs()}/fetch-`);
+  // In a container, only this directory is on the filesystem of the logs.
+  const logs = `${privatePaths.jobs()}/${jobFiles.logs}`;
+  mkdirSync(logs, { recursive: true, mode: 0o700 });
+  const directory = mkdtempSync(`${logs}/fetch-`);
   process.once('exit', () => removeTree(directory));
   return { directory, names: tasks.flatMap((each) => linkLog(each, directory)) };
 }

@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import type { Infer } from '../../core/schema.ts';
 import { formatNames } from '../../core/text/name-list.ts';
-import { quoteIfNeeded } from '../../core/text/shell-command.ts';
+import { formatSuggestion } from '../../core/text/shell-command.ts';
 import { defineRecordFormat } from '../../installation/record-format.ts';
 import { storedBaseSchema } from '../../project/files/base.ts';
 import { storedEntrySchema } from '../../project/files/entry.ts';
@@ -74,7 +74,7 @@ export function reportUnresolved(projectId: string, report: Reporter): void {
 
 /** Returns the advice on how to continue from a conflict's results. It ends with the command. */
 export function describeChoice(directory: string): string {
-  return `to continue from those results, and move your versions to the trash, run: dshctl accept ${quoteIfNeeded(directory)}`;
+  return `to continue from those results, and move your versions to the trash, run: ${formatSuggestion(['dshctl', 'accept', directory])}`;
 }
 
 /** Returns the message about results that were refused, and whose copies are in `directory`. */

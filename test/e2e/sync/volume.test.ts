@@ -6,7 +6,8 @@ import { parseLabels } from '../../fixtures/labels.ts';
 
 const TRAIN = `import os, shutil, time
 while not os.path.exists('/tmp/asleep'): time.sleep(0.1)
-shutil.copy('data', 'model')`;
+shutil.copy('data', 'model')
+print('loss 0.1')`;
 
 describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
   const { run, sudo, getHosts } = useSyncHosts();
@@ -36,7 +37,7 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
     await check('mv $PWD ~/app');
   });
 
-  test('keeps the results of a handed-over job', async () => {
+  test('keeps the results, the log and the outcome of a handed-over job', async () => {
     await check(`cd ~/app; echo data >.gitignore; echo first >data; echo "${TRAIN}" >train.py
       ssh pod 'echo export XDG_DATA_HOME=/workspace >>.bashrc'; dshctl up --submit-only pod
       dsh --detach=pod --include data python3 train.py`);
@@ -48,11 +49,12 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
 
     expect((await run('dshctl fetch pod:1')).stderr).toContain('run dshctl up pod\n');
     const fetched = await check(
-      'cd ~/app; dshctl up pod >&2; dshctl fetch pod:1 >&2; cat dsh-results/pod-1/model',
+      `cd ~/app; dshctl up pod >&2; dshctl logs pod:1; dshctl wait pod:1; dshctl fetch pod:1 >&2
+      cat dsh-results/pod-1/{model,.dsh/logs/1.log}`,
     );
-    expect(fetched.stdout).toBe('first');
+    expect(fetched.stdout).toBe('loss 0.1 first loss 0.1');
 
-    // The node has forgotten its IDs and its profile, but the new job gets neither the old ID nor the home.
+    // The node has forgotten its profile, but the new job does not go to the home.
     const next =
       await check(`cd ~/app; job=$(dsh --detach=pod --sh 'echo $DSH_SNAPSHOT >path'); echo $job
       dshctl logs -f $job; $S pwd; dshctl clean pod:1; dshctl uninstall`);
@@ -74,6 +76,32 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
       eval "$(grep -oP '(?<=run: )ssh -o .*' ~/refusal)"
       label place dshctl logs -f $(dsh -q --detach=pod pwd)`);
     expect(parseLabels(stdout)).toEqual({ status: '125', place: expect.stringMatching(place) });
+  });
+
+  test('takes over the jobs that ran before it was chosen, and serves commands typed there', async () => {
+    await check(`cd ~/app; ssh pod 'echo export XDG_DATA_HOME=/root/data >>.bashrc'
+      dshctl wait $(dsh --detach=pod echo before)
+      ssh pod 'echo export XDG_DATA_HOME=/workspace >>.bashrc'
+      dshctl wait $(dsh --detach=pod echo after)`);
+    await restart();
+    const { stdout } = await check(`cd ~/app; dshctl fetch pod:2 >&2; dshctl logs pod:1 pod:2`);
+    expect(stdout).toBe('before after');
+
+    await restart();
+    const typed = await check(`cd ~/app; ssh pod 'mv /workspace/dsh-job-stores /workspace/away'
+      dshctl fetch pod:2 >&2; ssh pod 'mv /workspace/away /workspace/dsh-job-stores
+        XDG_DATA_HOME=/workspace /var/tmp/dsh-0/bin/dshctl logs 2'`);
+    expect(typed.stdout).toBe('after');
+  });
+
+  test('refuses a job while an earlier one keeps the store from moving there', async () => {
+    const { stdout, stderr } = await check(`cd ~/app
+      ssh pod 'echo export XDG_DATA_HOME=/root/data >>.bashrc'; first=$(dsh --detach=pod sleep 600)
+      ssh pod 'echo export XDG_DATA_HOME=/workspace >>.bashrc'
+      dsh --detach=pod true || label refused echo $?
+      dshctl kill $first; dshctl wait $first || label later dsh --detach=pod true`);
+    expect(parseLabels(stdout)).toEqual({ refused: '125', later: 'pod:2' });
+    expect(stderr).toContain("a restart would erase the job's log");
   });
 
   test('keeps a workspace, and gets the new ones', async () => {

@@ -38,7 +38,7 @@ function examined(name: string, change: Partial<NodeFacts> = {}, more = {}): Exa
     clockMs: 0,
     elapsedMs: 0,
   };
-  const host = { name, destination: name, isLocal: name === 'h1', skewMs: 0 };
+  const host = { name, destination: name, isLocal: name === 'h1', skewMs: 0, remoteShell: ['ssh'] };
   return { ...host, facts: { ...facts, ...others, ...change }, ...more };
 }
 
@@ -191,8 +191,23 @@ test.each([
   ['Account expired', 3, 'login', /ssh ann@h2 failed: ssh: Account expired/],
 ])('diagnoses the ssh error: %s', (line, status, check, problem) => {
   const host = { name: 'h2', destination: 'ann@h2', isLocal: false };
-  const finding = diagnoseSshFailure(host, { stdout: '', stderr: `ssh: ${line}\r\n`, status });
+  const finding = diagnoseSshFailure(
+    host,
+    { argv: ['ssh'], timeoutMs: 0 },
+    { stdout: '', stderr: `ssh: ${line}\r\n`, status },
+  );
   expect(finding).toMatchObject({ check, node: 'h2', problem: expect.stringMatching(problem) });
+});
+
+test.each([
+  ['Host key verification failed.', 255, "run ssh -p 22 -o 'User a b' h2 once"],
+  ['Permission denied (publickey).', 255, "run ssh-copy-id -p 22 -o 'User a b' h2;"],
+  ['dshexec: not found', 127, String.raw`run dshctl up -e 'ssh -p 22 -o '\''User a b'\''' h2 to`],
+  ['Account expired', 3, "run ssh -p 22 -o 'User a b' h2 true;"],
+])('suggests the same connection options after: %s', (stderr, status, fix) => {
+  const host = { name: 'h2', destination: 'h2', isLocal: false };
+  const shell = { argv: ['ssh', '-p', '22', '-o', 'User a b'], timeoutMs: 0 };
+  expect(diagnoseSshFailure(host, shell, { stdout: '', stderr, status }).fix).toContain(fix);
 });
 
 it('formats findings, followed by a summary line', () => {
