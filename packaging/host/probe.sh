@@ -19,6 +19,7 @@ main() {
   report connection "${SSH_CONNECTION-}"
   report libc "$(getconf GNU_LIBC_VERSION 2>/dev/null)"
   report uid "$(id -u)"
+  report hostname "$(uname -n)"
   if [ -n "$is_system" ]; then report_foreign_files; else check_private_directory; fi
   report_membership /etc/dsh
   report_membership "$HOME/.config/dsh"

@@ -76,6 +76,8 @@ export interface NodeStatus {
   readonly state: 'ok' | 'low-memory' | 'draining' | 'submit-only' | 'cannot-mount' | 'down' | 'unknown' | 'unreachable';
   /** The ssh destination. */
   readonly destination: string;
+  /** The host name, if it is known to differ. */
+  readonly hostname?: string;
   /** Runnable processes, plus jobs about to start. */
   readonly load: number;
   /** One-minute load average, plus reservations. */
@@ -112,7 +114,7 @@ export interface NodeStatus {
   readonly version?: string;
   /** Missing if it has none. */
   readonly gpus?: readonly {
-    /** GPU index, in PCI bus order. */
+    /** GPU index, as in CUDA_VISIBLE_DEVICES or ROCR_VISIBLE_DEVICES. */
     readonly index: number;
     readonly kind: 'nvidia' | 'amd';
     readonly model: string;

@@ -3,6 +3,7 @@
  * other sees all except those that are _taken_: reserved by a job, or in use by another user.
  */
 import { type Gpu, type GrantedGpu, gpuEnvironment, restrictToGpus } from './gpus.ts';
+import { isInSlurmJob } from './offered-gpus.ts';
 
 /** How a command's view of the GPUs is restricted. */
 export interface GpuVisibility {
@@ -67,16 +68,28 @@ export function hideTakenGpus(command: StartingCommand): GpuVisibility {
 
 /**
  * Classifies the selection that a command has inherited. One that dsh has made for an enclosing
- * command is `stale`, except for the GPUs that the enclosing job still holds on the same node.
+ * command is `stale`, except for the GPUs that the enclosing job still holds on the same node. So is
+ * Slurm's, because the job has other GPUs on each node.
  */
 function classifySelection(
   { node, environment, isDetached }: StartingCommand,
   kind: Gpu['kind'],
 ): 'none' | 'valid' | 'stale' {
+  if (hasSlurmSelection(environment)) return 'stale';
   if (selectionVariables[kind].every((name) => environment[name] === undefined)) return 'none';
   const { CUDA_VISIBLE_DEVICES: devices, [ORIGIN_VARIABLE]: origin } = environment;
   if (origin === undefined || origin.split(':').at(-1) !== devices) return 'valid';
   return origin === `${node}:${devices}` && !isDetached ? 'valid' : 'stale';
+}
+
+/** Returns whether a command has the GPU numbers that a real Slurm has set, or none in such a job. */
+function hasSlurmSelection(environment: StartingCommand['environment']): boolean {
+  if (!isInSlurmJob(environment) || ORIGIN_VARIABLE in environment) return false;
+  const { SLURM_STEP_GPUS, SLURM_JOB_GPUS, SLURM_GPUS_ON_NODE } = environment;
+  const devices = environment['CUDA_VISIBLE_DEVICES'] ?? environment['ROCR_VISIBLE_DEVICES'];
+  // If Slurm hides the other devices, it counts from 0.
+  const counted = Array.from({ length: Number(SLURM_GPUS_ON_NODE) || 0 }, (_, at) => at).join();
+  return devices === undefined || [SLURM_STEP_GPUS, SLURM_JOB_GPUS, counted].includes(devices);
 }
 
 /** Returns whether a GPU is someone else's. So is one whose user is unknown. */

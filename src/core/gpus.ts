@@ -27,7 +27,10 @@ const gpuKind = v.picklist(['nvidia', 'amd']);
 /** The JSON representation of a GPU. */
 export const gpuSchema = v.pipe(
   v.object({
-    index: v.pipe(unsigned, v.description('GPU index, in PCI bus order.')),
+    index: v.pipe(
+      unsigned,
+      v.description('GPU index, as in CUDA_VISIBLE_DEVICES or ROCR_VISIBLE_DEVICES.'),
+    ),
     kind: gpuKind,
     model: v.string(),
     totalBytes: v.pipe(v.number(), v.description('Total memory; 0 for unified memory.')),

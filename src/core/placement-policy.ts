@@ -17,6 +17,8 @@ export interface Candidate {
   readonly totalBytes: number;
   /** The number of free GPUs, or 0 if the job would take none of them. */
   readonly freeGpus: number;
+  /** True if the job requests no GPU, and the node has some, but none is free for it to see. */
+  readonly hidesGpus?: boolean;
   /** The number of dsh jobs on the node. */
   readonly jobs: number;
   /** The node's load and memory weights in the cluster file. Both default to 1. */

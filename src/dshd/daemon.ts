@@ -116,7 +116,8 @@ async function assemble(startup: Startup): Promise<Daemon['reload']> {
     onIdleEnd: () => sampler.sampleSoon(),
     sample: () => sampler.sample(),
   });
-  const sampler = createSampler(engine, measurer, gpuMonitor, readMountSupport);
+  const readGpus = () => gpuMonitor.read(settings.cluster.self.gpus);
+  const sampler = createSampler(engine, measurer, readGpus, readMountSupport);
 
   const { network, peers } = await openGossip(startup, engine, () => settings);
   const controlSocket = register(await serveClients(startup, engine, () => settings));

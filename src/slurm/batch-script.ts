@@ -107,7 +107,7 @@ async function createJobDirectory(
 
 async function runScript(attempt: Attempt, { job, task }: JobTask, path: string): Promise<Outcome> {
   const { streams, command } = getBatchOptions(job);
-  const env = jobEnvironment({ job, task });
+  const env = { ...jobEnvironment({ job, task }), ENVIRONMENT: 'BATCH' };
   const isAppended = streams.isAppended || task.earlierAttempts.length > 0;
   const stdio = openStreams({ ...streams, input: streams.input || '/dev/null', isAppended }, env);
   await callService({ op: 'output', path: resolve(expandFilenamePattern(streams.output!, env)) });

@@ -4,8 +4,9 @@ import { hostname } from 'node:os';
 import { dirname } from 'node:path';
 import { parseArray } from '../core/detached/array-indices.ts';
 import type { JobTask } from '../core/detached/job.ts';
+import { isWithin } from '../core/text/path.ts';
 import { readUser } from '../os/user.ts';
-import { getBatchOptions, type Streams } from './job.ts';
+import { findJobDirectory, getBatchOptions, type Streams } from './job.ts';
 import type { ParsedOptions } from './options.ts';
 import { jobVariables } from './job-variables.ts';
 import type { Resources } from './resources.ts';
@@ -29,8 +30,11 @@ delete process.env['DSH_OPEN_FILES'];
  */
 export function submissionEnvironment(resources: Resources): Environment {
   const omitted = process.env['DSH_SLURM_JOB'] ? jobVariables : ['SLURM_JOB_ID', 'SLURM_JOBID'];
+  const inherited = Object.entries(process.env).filter(
+    ([name, value]) => !omitted.includes(name) && !(name === 'TMPDIR' && isJobScratch(value!)),
+  );
   return {
-    ...Object.fromEntries(Object.entries(process.env).filter(([each]) => !omitted.includes(each))),
+    ...Object.fromEntries(inherited),
     ...resources.allocationEnvironment,
     SLURM_CLUSTER_NAME: 'dsh',
     SLURM_JOB_USER: user,
@@ -39,19 +43,43 @@ export function submissionEnvironment(resources: Resources): Environment {
   };
 }
 
-/** Returns the environment of a batch script. Call it on the job's node. */
+/** Returns whether a path is in the TMPDIR of the job in which this process runs, which ends with it. */
+function isJobScratch(path: string): boolean {
+  const directory = findJobDirectory();
+  return directory !== undefined && isWithin(path, directory);
+}
+
+/** Creates a job's own TMPDIR. Scripts use the variable unguarded, because Slurm always sets it. */
+function createScratch(): string {
+  const path = `${findJobDirectory()}/tmp`;
+  mkdirSync(path, { mode: 0o700 });
+  return path;
+}
+
+/** Returns the environment of a batch script. Call it once, on the job's node. */
 export function jobEnvironment({ job, task }: JobTask): Environment {
   const { cpus } = task.grant ?? job.constraints;
-  const { exported, partition } = getBatchOptions(job);
+  const { exported, partition, account, qos } = getBatchOptions(job);
   const { indices } = parseArray(job.array ?? '') ?? {};
   const [first = 0, second = first + 1] = indices ?? [];
+  const inherited = applyExport(withoutThreadCount(process.env), exported);
+  const gpus = inherited['SLURM_GPUS_ON_NODE'] && listGrantedGpus(inherited).join();
   return {
-    ...withThreadCount(applyExport(withoutThreadCount(process.env), exported), cpus),
+    ...withThreadCount(inherited, cpus),
+    TMPDIR: inherited['TMPDIR'] || createScratch(),
+    HOSTNAME: hostname(),
     ...jobIdentityEnvironment({ job, task }),
     ...taskEnvironment(0),
     ...withSlurmPrefix({
       JOBID: task.number,
       JOB_PARTITION: partition,
+      JOB_UID: process.getuid!(),
+      JOB_GID: process.getgid!(),
+      GTIDS: 0,
+      ...(account && { JOB_ACCOUNT: account }),
+      ...(qos && { JOB_QOS: qos }),
+      ...(gpus && { JOB_GPUS: gpus }),
+      ...(job.dependency && { JOB_DEPENDENCY: job.dependency }),
       CPUS_ON_NODE: cpus,
       JOB_CPUS_PER_NODE: cpus,
       ...(task.earlierAttempts.length > 0 && { RESTART_COUNT: task.earlierAttempts.length }),
@@ -63,6 +91,12 @@ export function jobEnvironment({ job, task }: JobTask): Environment {
       }),
     }),
   };
+}
+
+/** Returns the node's numbers of the GPUs that dsh has granted. AMD's runtime counts anew for CUDA. */
+export function listGrantedGpus(environment: Environment): string[] {
+  const devices = environment['AMD_VISIBLE_DEVICES'] ?? environment['CUDA_VISIBLE_DEVICES'];
+  return devices?.split(',') ?? [];
 }
 
 /**

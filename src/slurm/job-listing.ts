@@ -1,5 +1,6 @@
 /** Selects the tasks that match a Slurm command's filters, and formats their fields as Slurm does. */
 import { basename, resolve } from 'node:path';
+import { splitHostList } from '../core/cluster/host-list.ts';
 import { JOB_ID_PATTERN, type Job, type JobTask, type Task } from '../core/detached/job.ts';
 import { MEBIBYTE } from '../core/gpus.ts';
 import { cleanText } from '../core/text/clean-text.ts';
@@ -7,13 +8,9 @@ import { formatRowId, type JobRow } from '../clients/jobs/job-reports.ts';
 import { readUser } from '../os/user.ts';
 import { expandFilenamePattern, jobIdentityEnvironment } from './environment.ts';
 import { callService, getBatchOptions, getExitCode, getSlurmState, stateCodes } from './job.ts';
+import { queryNodes, readHosts, toNodeNames } from './nodes.ts';
 import type { ParsedOptions } from './options.ts';
-import {
-  formatSlurmDuration,
-  formatTimestamp,
-  parseHosts,
-  splitHostList,
-} from './value-formats.ts';
+import { formatSlurmDuration, formatTimestamp } from './value-formats.ts';
 
 const user = readUser().name;
 
@@ -32,7 +29,8 @@ export async function selectJobs(
   if (invalid) throw new Error(`Invalid job id ${invalid}`);
 
   const states = options.list('states').map((state) => state.toUpperCase());
-  const nodes = options.read('nodelist', parseHosts, 'nodes such as a,b[1-3]') ?? [];
+  const hosts = readHosts(options, 'nodelist');
+  const nodes = hosts.length > 0 ? toNodeNames(hosts, await queryNodes()) : [];
   const matches = (wanted: readonly string[], ...values: readonly string[]): boolean =>
     wanted.length === 0 || values.some((value) => wanted.includes(value));
   const isWantedJob = (job: Job): boolean =>

@@ -8,6 +8,8 @@ import { findPrivateDirectory, privatePaths } from '../installation/private-dire
 /** What the job service stores for the Slurm commands, in `Submission.batch.options`. */
 export interface BatchOptions {
   readonly partition: string;
+  readonly account?: string | undefined;
+  readonly qos?: string | undefined;
   readonly comment: string;
   /** The script's path and arguments. Empty if the script came from stdin or --wrap. */
   readonly command: readonly string[];

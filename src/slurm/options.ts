@@ -10,6 +10,8 @@ export interface OptionTable {
   readonly supported: string;
   /** Options that are accepted but have no effect in a dsh cluster. */
   readonly ignored: string;
+  /** Options that Slurm would obey, but dsh ignores. Each key is the reason, for `warnOfIgnored`. */
+  readonly warned?: Readonly<Record<string, string>>;
   /**
    * Unsupported options. Each key is an error message, and its value lists the options that get
    * that message.
@@ -64,6 +66,9 @@ export function parseOptions(
   const has = (name: string): boolean => valuesOf(name).length > 0;
 
   if (has('help')) printHelp(program, table);
+  // Node.js has replaced the original bytes, so a file would get another name.
+  const damaged = args.find((each) => each.includes('\uFFFD'));
+  if (damaged) throw new Error(`'${damaged}' is not valid UTF-8; convert it, as with iconv`);
   for (const [reason, list] of Object.entries(unsupported)) {
     const found = toSpecs(list).find(({ name }) => has(name));
     if (found) throw new Error(`--${found.name}: ${reason}`);
@@ -87,14 +92,30 @@ export function parseOptions(
   };
 }
 
+/** Prints a warning for each option that Slurm would obey, but dsh does not. */
+export function warnOfIgnored(
+  program: string,
+  { warned = {} }: OptionTable,
+  options: ParsedOptions,
+): void {
+  for (const [reason, list] of Object.entries(warned)) {
+    for (const { name } of toSpecs(list)) {
+      if (!options.has(name) || /^(?:none|0)$/i.test(options.get(name)!)) continue;
+      printLine(2, `${program}: warning: ignoring --${name}, because ${reason}`);
+    }
+  }
+}
+
 function splitOptionsAndOperands(
   program: string,
   table: OptionTable,
   args: readonly string[],
 ): ParsedArguments {
-  const { supported, ignored, unsupported = {}, stopsAtOperand = false } = table;
+  const { supported, unsupported = {}, stopsAtOperand = false } = table;
   // The first definition of a letter wins, so -h means --noheader in squeue and sinfo, not --help.
-  const specs = toSpecs([supported, ignored, ...Object.values(unsupported), 'h|help'].join(' '));
+  const specs = toSpecs(
+    [supported, listIgnored(table), ...Object.values(unsupported), 'h|help'].join(' '),
+  );
   try {
     return getopt(specs, args, stopsAtOperand);
   } catch (error) {
@@ -118,7 +139,12 @@ function toValueKind(suffix: string | undefined): GetoptSpec['value'] {
   return suffix === '=' ? 'required' : 'optional';
 }
 
-function printHelp(program: string, { supported, ignored, example }: OptionTable): never {
+function listIgnored({ ignored, warned = {} }: OptionTable): string {
+  return [ignored, ...Object.values(warned)].join(' ');
+}
+
+function printHelp(program: string, table: OptionTable): never {
+  const { supported, example } = table;
   const format = (list: string): string =>
     toSpecs(list)
       .map(({ name, short }) => `${short ? `-${short}|` : ''}--${name} `)
@@ -128,7 +154,7 @@ function printHelp(program: string, { supported, ignored, example }: OptionTable
   const sections = [
     `This ${program} is part of dsh and does not use Slurm; see man dsh-slurm.\n`,
     `Options that work as in Slurm:\n${format(supported)}`,
-    `Options that are accepted and ignored:\n${format(ignored)}`,
+    `Options that are accepted and ignored:\n${format(listIgnored(table))}`,
     `Examples:\n  # ${example[0]}\n  ${example[1]}`,
   ];
   printLine(1, sections.join('\n'));

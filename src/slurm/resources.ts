@@ -1,11 +1,12 @@
 /** Parses the resource requests of sbatch and srun, and translates them into constraints. */
+import { explainUnknownNode } from '../core/cluster/cluster.ts';
+import { checkCounts, checkJobOptions } from './job-options.ts';
 import { MEBIBYTE } from '../core/gpus.ts';
 import { type JobConstraints, parseParent, toQueueOptions } from '../core/wire/constraints.ts';
-import type { NodeStatus } from '../core/wire/node-status.ts';
 import { getMountNeed } from '../clients/daemon/mount-need.ts';
-import { connectOrStartDaemon } from '../clients/daemon/repairs.ts';
-import type { ParsedOptions, OptionTable } from './options.ts';
-import { parseCount, parseHosts, parseMemoryMebibytes } from './value-formats.ts';
+import { findNodesWithGpuModel, queryNodes, readHosts, toNodeNames } from './nodes.ts';
+import type { ParsedOptions } from './options.ts';
+import { parseCount, parseMemoryMebibytes } from './value-formats.ts';
 
 /** A job's resource request. All of it must fit on one node. */
 export interface Resources {
@@ -25,39 +26,27 @@ export interface Resources {
   readonly allocationEnvironment: Readonly<Record<string, string>>;
 }
 
-/** The options that sbatch and srun have in common. */
-export const commonOptions = {
-  supported: `J|job-name= D|chdir= o|output= e|error= i|input= open-mode= export= t|time= N|nodes= n|ntasks=
-    ntasks-per-node= tasks-per-node= c|cpus-per-task= cpus-per-gpu= mem= mem-per-cpu= mem-per-gpu= gres= G|gpus=
-    gpus-per-node= gpus-per-task= ntasks-per-gpu= gpu-bind= w|nodelist= x|exclude= exclusive? Q|quiet`,
-  ignored: `A|account= p|partition= q|qos= M|clusters= reservation= wckey= comment= nice? priority= time-min= hint=
-    m|distribution= threads-per-core= ntasks-per-core= mem-bind= gres-flags= s|oversubscribe k|no-kill? v|verbose
-    mail-type= mail-user=`,
-  unsupported: {
-    'dsh does not support node features; select nodes with --nodelist, or a GPU with --gres=gpu:MODEL:1':
-      'C|constraint=',
-    'dsh cannot reserve this resource; omit the option': 'L|licenses= tmp=',
-  },
-  stopsAtOperand: true,
-} satisfies Omit<OptionTable, 'example'>;
-
 /**
  * Returns the resource request that the options describe.
  *
  * @throws A one-line error for a request that dsh cannot meet, such as one for several nodes.
  */
 export function parseResources(options: ParsedOptions): Resources {
+  checkJobOptions(options);
   options.match('nodes', /^1(-\d+)?$/, '1, because a dsh job runs on one node');
   options.match('gpu-bind', /^(none|closest)$/, 'none or closest');
 
   const { gpusPerNode, gpusPerTask, gpuModel, gpuMebibytes } = parseGpuRequest(options);
-  const { requestedTasks, tasksPerNode } = parseTaskRequest(options, gpusPerNode);
+  const { requestedTasks, tasksPerNode } = parseTaskRequest(options, { gpusPerNode, gpusPerTask });
   const cpusPerTask = readCount(options, 'cpus-per-task');
   const cpusPerGpu = readCount(options, 'cpus-per-gpu');
 
   const tasks = requestedTasks ?? 1;
-  const gpus = Math.max(gpusPerNode, gpusPerTask * tasks);
-  const cpus = Math.max(tasks * (cpusPerTask ?? 1), gpus * (cpusPerGpu ?? 0));
+  const tasksPerGpu = readCount(options, 'ntasks-per-gpu');
+  const impliedGpus = requestedTasks && tasksPerGpu ? Math.ceil(tasks / tasksPerGpu) : 0;
+  const gpus = Math.max(gpusPerNode, gpusPerTask * tasks, impliedGpus);
+  const cpusMin = readCount(options, 'mincpus') ?? 0;
+  const cpus = Math.max(tasks * (cpusPerTask ?? 1), gpus * (cpusPerGpu ?? 0), cpusMin);
   const hasFractionalGpu = gpus === 0 && gpuMebibytes > 0;
 
   const allocationEnvironment = toAllocationEnvironment({
@@ -69,6 +58,8 @@ export function parseResources(options: ParsedOptions): Resources {
     CPUS_PER_GPU: cpusPerGpu,
     MEM_PER_NODE: readMebibytes(options, 'mem'),
     MEM_PER_CPU: readMebibytes(options, 'mem-per-cpu'),
+    MEM_PER_GPU: readMebibytes(options, 'mem-per-gpu'),
+    NTASKS_PER_GPU: tasksPerGpu,
     GPUS: options.get('gpus'),
     GPUS_PER_NODE: options.get('gpus-per-node'),
     GPUS_PER_TASK: gpusPerTask,
@@ -134,21 +125,27 @@ function parseGpus(text: string): { readonly model?: string; readonly count: num
 
 function parseTaskRequest(
   options: ParsedOptions,
-  gpusPerNode: number,
+  gpus: Pick<GpuRequest, 'gpusPerNode' | 'gpusPerTask'>,
 ): { requestedTasks: number | undefined; tasksPerNode: number | undefined } {
   const tasksPerNode =
     readCount(options, 'ntasks-per-node') ?? readCount(options, 'tasks-per-node');
-  const tasks =
-    readCount(options, 'ntasks') ?? tasksPerNode ?? countTasksByGpu(options, gpusPerNode);
+  const impliedTasks = countTasksByGpu(options, gpus);
+  const tasks = readCount(options, 'ntasks') ?? tasksPerNode ?? impliedTasks;
+  if (options.has('ntasks-per-gpu') && impliedTasks && tasks !== impliedTasks) {
+    throw new Error('--ntasks and --ntasks-per-gpu contradict each other; use one of them');
+  }
   if (tasks && tasksPerNode && tasks > tasksPerNode) {
     throw new Error(`${tasks} tasks with ${tasksPerNode} per node: a dsh job runs on one node`);
   }
   return { requestedTasks: tasks, tasksPerNode };
 }
 
-function countTasksByGpu(options: ParsedOptions, gpus: number): number | undefined {
-  const tasksPerGpu = readCount(options, 'ntasks-per-gpu');
-  return tasksPerGpu && gpus > 0 ? tasksPerGpu * gpus : undefined;
+function countTasksByGpu(
+  options: ParsedOptions,
+  { gpusPerNode, gpusPerTask }: Pick<GpuRequest, 'gpusPerNode' | 'gpusPerTask'>,
+): number | undefined {
+  const tasksPerGpu = readCount(options, 'ntasks-per-gpu') ?? (gpusPerTask && 1 / gpusPerTask);
+  return Math.floor(tasksPerGpu * gpusPerNode) || undefined;
 }
 
 /** Prefixes the names, and omits the values that are undefined or 0. */
@@ -173,11 +170,8 @@ function readCount(options: ParsedOptions, name: string): number | undefined {
 }
 
 function readMebibytes(options: ParsedOptions, name: string): number | undefined {
+  options.match(name, /^\d+(?:[KMGT]B?)?$/i, 'a size such as 4000M or 4G');
   return options.read(name, parseMemoryMebibytes, 'a size such as 4000M or 4G');
-}
-
-function readHosts(options: ParsedOptions, name: string): readonly string[] {
-  return options.read(name, parseHosts, 'nodes such as a,b[1-3]') ?? [];
 }
 
 /**
@@ -190,11 +184,12 @@ export async function toConstraints(
   isAwaited: boolean,
 ): Promise<JobConstraints> {
   const resources = parseResources(options);
-  const { cpus, memoryMebibytes, gpus, gpuModel, gpuMebibytes, excluded } = resources;
-  const nodes = gpuModel === '' && excluded.length === 0 ? [] : await queryNodes();
-  const only = gpuModel === '' ? resources.only : findNodesWithGpuModel(nodes, resources);
+  const { cpus, memoryMebibytes, gpus, gpuMebibytes } = resources;
+  checkCounts(options, gpus);
+  const { only, exclude } = await selectNodes(resources);
 
-  const isExclusive = options.has('exclusive');
+  // With all of a node's memory, a job leaves no room for another.
+  const isExclusive = options.has('exclusive') || readMebibytes(options, 'mem') === 0;
   const hasCpuRequest = cpus > 1 || isExclusive || options.has('cpus-per-task');
   const wait = { ...toQueueOptions(gpus, gpuMebibytes * MEBIBYTE, 0, hasCpuRequest), waitedMs: 0 };
   const mayBorrow = isAwaited && !isExclusive && !wait.skipsCpuWait;
@@ -202,8 +197,7 @@ export async function toConstraints(
   return {
     only,
     exclude: [
-      // A script that was written for another cluster may name nodes that this one lacks.
-      ...nodes.map(({ name }) => name).filter((name) => excluded.includes(name)),
+      ...exclude,
       ...(only.length > 0 ? [] : (process.env['DSH_EXCLUDE']?.match(/[^,]+/g) ?? [])),
     ],
     cpus,
@@ -214,26 +208,23 @@ export async function toConstraints(
   };
 }
 
-function findNodesWithGpuModel(
-  nodes: readonly NodeStatus[],
-  { gpuModel, only }: Resources,
-): readonly string[] {
-  const characters = gpuModel.toLowerCase().match(/[a-z\d]/g) ?? [];
-  // Match whole words, because an A10 is not an A100.
-  const pattern = new RegExp(`\\b${characters.join('\\W?')}\\b`, 'i');
-  const names = nodes
-    // A node that --host names alone would take the job even if it is submit-only.
-    .filter(({ state }) => state !== 'submit-only' || only.length === 1)
-    .filter(({ gpus }) => gpus?.every(({ model }) => pattern.test(model)))
-    .map(({ name }) => name)
-    .filter((name) => only.length === 0 || only.includes(name));
-  if (names.length > 0) return names;
-  throw new Error(`no node has only GPUs of model ${gpuModel}; see dshctl status`);
-}
+/** Returns the nodes that a job may use, or none for all, and those that it must not use. */
+async function selectNodes(resources: Resources): Promise<{ only: string[]; exclude: string[] }> {
+  const { gpuModel } = resources;
+  const needsNodes = gpuModel !== '' || resources.only.length + resources.excluded.length > 0;
+  const nodes = needsNodes ? await queryNodes() : [];
+  const named = toNodeNames(resources.only, nodes);
+  const excluded = toNodeNames(resources.excluded, nodes);
+  const names = nodes.map(({ name }) => name);
+  const unknown = [...named, ...excluded].find((name) => !names.includes(name));
+  if (unknown) throw new Error(explainUnknownNode(unknown, names));
+  const both = named.find((name) => excluded.includes(name));
+  if (both) throw new Error(`--nodelist and --exclude both name ${both}`);
 
-/** Returns all nodes of the cluster, as reported by the daemon. */
-export async function queryNodes(): Promise<readonly NodeStatus[]> {
-  const daemon = await connectOrStartDaemon(process.env);
-  if (!daemon) throw new Error('dshd is not running; start a cluster with dshctl up');
-  return daemon.nodes().finally(daemon.close);
+  if (gpuModel === '') return { only: named, exclude: excluded };
+  // A node that is named alone takes the job even if it is submit-only.
+  const candidates = nodes
+    .filter(({ name }) => named.length === 0 || named.includes(name))
+    .filter(({ state }) => state !== 'submit-only' || named.length === 1);
+  return { only: findNodesWithGpuModel(candidates, gpuModel), exclude: excluded };
 }

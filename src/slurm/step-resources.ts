@@ -4,7 +4,13 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { applyExport, taskEnvironment, withSlurmPrefix, withThreadCount } from './environment.ts';
+import {
+  applyExport,
+  listGrantedGpus,
+  taskEnvironment,
+  withSlurmPrefix,
+  withThreadCount,
+} from './environment.ts';
 import { findJobDirectory } from './job.ts';
 import type { ParsedOptions } from './options.ts';
 import { parseResources } from './resources.ts';
@@ -33,7 +39,9 @@ export async function prepareTasks(options: ParsedOptions): Promise<readonly Nod
     step.cpusPerTask ?? Math.ceil(countAllocatedToJob('CPUS') / step.taskCount),
   );
   return Array.from({ length: step.taskCount }, (_, rank) => ({
+    TMPDIR: process.env['TMPDIR'],
     ...withThreadCount(exported, threads),
+    SLURM_TASK_PID: undefined,
     ...getStepVariables(step),
     ...taskEnvironment(rank),
     ...getGpuVariables(step, rank),
@@ -125,6 +133,8 @@ function getStepVariables({ id, taskCount, cpusPerTask }: Step): NodeJS.ProcessE
       STEPID: id,
       STEP_NODELIST: hostname(),
       STEP_NUM_NODES: 1,
+      GTIDS: Array.from({ length: taskCount }, (_, rank) => rank).join(),
+      LAUNCH_NODE_IPADDR: '127.0.0.1',
       NTASKS: taskCount,
       NPROCS: taskCount,
       STEP_NUM_TASKS: taskCount,
@@ -139,8 +149,10 @@ function getGpuVariables({ gpusPerTask, gpuIndices }: Step, rank: number): NodeJ
   const taskIndices =
     gpusPerTask > 0 ? gpuIndices.slice(rank * gpusPerTask, (rank + 1) * gpusPerTask) : gpuIndices;
   const taskDevices = taskIndices.map((index) => jobDevices[index]).join(',');
-  if (!taskDevices) return {};
+  if (!taskDevices) return { SLURM_STEP_GPUS: process.env['SLURM_JOB_GPUS'] };
+  const granted = listGrantedGpus(process.env);
   return {
+    SLURM_STEP_GPUS: taskIndices.map((index) => granted[index]).join(),
     CUDA_VISIBLE_DEVICES: taskDevices,
     HIP_VISIBLE_DEVICES: process.env['HIP_VISIBLE_DEVICES'] && taskDevices,
   };

@@ -97,6 +97,8 @@ function parseBatchOptions(options: ParsedOptions): BatchOptions {
   const output = streams.output || (options.has('array') ? 'slurm-%A_%a.out' : 'slurm-%j.out');
   return {
     partition: options.get('partition') || 'dsh',
+    account: options.get('account'),
+    qos: options.get('qos'),
     comment: options.get('comment') ?? '',
     command: path === undefined ? [] : [resolve(path), ...args],
     streams: { ...streams, output },

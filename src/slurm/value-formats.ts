@@ -1,8 +1,7 @@
 /**
- * Parses and formats values in Slurm's syntax: sizes, times, index ranges and host lists. Each
+ * Parses and formats values in Slurm's syntax: counts, sizes and times. Each
  * `parse` function returns undefined for invalid text.
  */
-import { parseIndices } from '../core/detached/array-indices.ts';
 
 const mebibytesPerUnit = { K: 1 / 1024, M: 1, G: 1024, T: 1024 ** 2 };
 const secondsPerUnit = { second: 1, minute: 60, hour: 3600, day: 86_400, week: 604_800 };
@@ -13,8 +12,8 @@ export function parseCount(text: string): number | undefined {
 }
 
 /**
- * Parses a size such as `4000`, `4G` or `4GB` into mebibytes. Unlike Slurm, it also accepts `1.5G`
- * and `4GiB`, as dsh does.
+ * Parses a size such as `4000`, `4G` or `4GB` into mebibytes. For dsh's own `gpumem`, it also accepts
+ * `1.5G` and `4GiB`.
  */
 export function parseMemoryMebibytes(text: string): number | undefined {
   const [, digits, unit = 'M'] =
@@ -72,31 +71,4 @@ export function formatTimestamp(ms: number | undefined): string {
   if (ms === undefined) return 'Unknown';
   const offsetMs = new Date(ms).getTimezoneOffset() * 60_000;
   return new Date(ms - offsetMs).toISOString().slice(0, 19);
-}
-
-/** Splits a host list at the commas outside brackets: `gpu[1,3],newton` has two parts. */
-export function splitHostList(text: string): readonly string[] {
-  return text.split(/,(?![^[]*\])/).filter(Boolean);
-}
-
-/** Captures the parts of `BEFORE[RANGES]AFTER`, whose brackets are optional. */
-const HOST_GROUP = /^([^[\]]*)(?:\[([^\]]+)\])?([^[\]]*)$/;
-
-/** Expands a host list such as `gpu[01-03],newton`, preserving leading zeros. */
-export function parseHosts(text: string): readonly string[] | undefined {
-  const hosts: string[] = [];
-  for (const group of splitHostList(text)) {
-    const [, before, ranges, after] = HOST_GROUP.exec(group) ?? [];
-    if (before === undefined) return undefined;
-    if (ranges === undefined) hosts.push(group);
-    for (const range of ranges?.split(',') ?? []) {
-      const numbers = parseIndices(range);
-      if (!numbers) return undefined;
-      const width = range.split('-')[0]!.length;
-      hosts.push(
-        ...numbers.map((number) => `${before}${String(number).padStart(width, '0')}${after}`),
-      );
-    }
-  }
-  return hosts;
 }

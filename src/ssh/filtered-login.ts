@@ -10,7 +10,8 @@ export interface FilteredLogin {
   readonly env: NodeJS.ProcessEnv;
 }
 
-const RUN = String.raw`eval "$DSH_LOGIN \"echo; echo dsh-ready; \$*\"" 3>&- 4>&-`;
+/** Nushell prints the value of its own echo only at the end of a command line. */
+const RUN = String.raw`ready="sh -c \"echo; echo dsh-ready\""; eval "$DSH_LOGIN \"\$ready; \$*\"" 3>&- 4>&-`;
 const FILTER = 'while read -r line && [ "$line" != dsh-ready ]; do :; done; exec cat';
 
 /**

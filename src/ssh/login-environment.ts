@@ -29,12 +29,13 @@ const END_MARKER = 'DSH_LOGIN_END=1';
  * The script that prints a login shell's environment. It takes the time limit and the shell's
  * options. The profile's own output is discarded, so the shell reports through /proc, on a pipe
  * that nothing which it starts can hold open. The three variables tell a profile that it already
- * runs in tmux or screen. csh accepts no other option with -l.
+ * runs in tmux or screen. csh accepts no other option with -l, and Nushell has its own redirections.
  */
 const SCRIPT = `limit=$1; shift
 report="/usr/bin/env -0 ${END_MARKER} >>/proc/$$/fd/1"
 export TMUX=dsh STY=dsh TERM=screen
 cd
+case $SHELL in */nu) report="/usr/bin/env -0 ${END_MARKER} o>> /proc/$$/fd/1" ;; esac
 case $SHELL in
   *csh) echo "$report" | timeout -s KILL "$limit" "$SHELL" -l >/dev/null 2>&1 ;;
   *) (timeout -s KILL "$limit" "\${SHELL:-sh}" "$@" -c "$report" >/dev/null 2>&1) ;;

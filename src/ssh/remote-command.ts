@@ -7,8 +7,9 @@
 import { constants } from 'node:os';
 import type { Result as ExecaResult } from 'execa';
 import pMap from 'p-map';
+import { findSshReason } from '../core/text/ssh-errors.ts';
 import { formatDuration, formatSize } from '../core/text/quantity.ts';
-import { quoteForShell } from '../core/text/shell-command.ts';
+import { wrapForLoginShell } from '../core/text/shell-command.ts';
 import { cleanText } from '../core/text/clean-text.ts';
 import { CONNECTIONS_MAX, isSsh, remoteArgv } from './remote-shell.ts';
 import { buildDshctlCall, type DshctlHost, TEXT_LENGTH_MAX } from './remote-dshctl.ts';
@@ -38,7 +39,7 @@ export async function runOnHost(
   if ('status' in login) return login;
 
   // The newline ends whatever the login scripts have printed.
-  const command = `exec sh -c ${quoteForShell(`echo; ${script}`)}`;
+  const command = `exec ${wrapForLoginShell(`echo; ${script}`)}`;
   const result = await runProgram([...login.argv, command], login.timeoutMs, input);
   if (result.status === 0) clearAttempt(host.destination);
   return result;
@@ -119,8 +120,7 @@ function describeAbnormalExit(
  * it is sanitized for the terminal.
  */
 export function failureReason({ stderr, status }: CommandResult): string {
-  const last = stderr.trim().split(/\r?\n/).at(-1);
-  return cleanText(last || `exited with status ${status}`, TEXT_LENGTH_MAX);
+  return cleanText(findSshReason(stderr) || `exited with status ${status}`, TEXT_LENGTH_MAX);
 }
 
 /**

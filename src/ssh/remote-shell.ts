@@ -3,6 +3,7 @@
  * program, or Slurm.
  */
 import { basename } from 'node:path';
+import { buildStepArgv, parseSlurmTarget } from './slurm-step.ts';
 import { remoteProgramCommand } from '../core/text/remote-programs.ts';
 import { findClusterId } from '../installation/membership.ts';
 
@@ -13,6 +14,8 @@ export interface LoginMethod {
   readonly usesMaster: boolean;
   /** The ssh options that would reach the same host and account after the configuration has changed. */
   readonly route?: readonly string[];
+  /** The options that undo settings of this host, or for srun those that depend on the node. */
+  readonly overrides?: readonly string[];
   /** Further ssh options, which take precedence only over the configuration. */
   readonly extraOptions?: readonly string[];
 }
@@ -40,19 +43,18 @@ export function remoteArgv(
     outlastsOutages = false,
     usesMaster = false,
     connectTimeoutMs = DEFAULT_CONNECT_TIMEOUT_MS,
+    overrides = [] as readonly string[],
     extraOptions = [] as readonly string[],
   } = {},
 ): [string, ...string[]] {
-  const slurmTarget = /^slurm:(\d+)@(.+)$/.exec(destination);
-  if (slurmTarget) {
-    const [, job, node] = slurmTarget;
-    return ['srun', `--jobid=${job}`, `--nodelist=${node}`, ...srunOptions, 'sh', '-c', command];
-  }
+  const slurmTarget = parseSlurmTarget(destination);
+  if (slurmTarget) return buildStepArgv(slurmTarget, overrides, command);
 
   const [program = 'ssh', ...options] = shell;
   if (isSsh(shell, destination)) {
     options.push(
       ...unattendedSshOptions,
+      ...overrides,
       `-oConnectTimeout=${connectTimeoutMs / 1000}`,
       `-oServerAliveInterval=${outlastsOutages ? 120 : 5}`,
       `-oServerAliveCountMax=${outlastsOutages ? 1_000_000 : 3}`,
@@ -74,24 +76,9 @@ export function dshexecCommand(environment: NodeJS.ProcessEnv): string {
 }
 
 /**
- * Options that make the job step share the node's CPUs and memory with the job's other steps.
- * Without --unbuffered, srun would buffer output by line.
- */
-const srunOptions = [
-  '--nodes=1',
-  '--ntasks=1',
-  '--overlap',
-  '--mem=0',
-  '--cpu-bind=none',
-  '--chdir=/',
-  '--unbuffered',
-  '--quiet',
-] as const;
-
-/**
  * Options that make ssh noninteractive. They also override
- * what ssh_config may set for interactive use: becoming a master, forwarded ports and a
- * remote command. The user's own ssh options (`dsh -e`) take precedence over these, because they
+ * what ssh_config may set for interactive use: becoming a master, forwarded ports, and
+ * remote and local commands. The user's own ssh options (`dsh -e`) take precedence over these, because they
  * come earlier on the command line and ssh uses the first value that it finds.
  */
 const unattendedSshOptions = [
@@ -100,4 +87,5 @@ const unattendedSshOptions = [
   '-oControlMaster=no',
   '-oClearAllForwardings=yes',
   '-oRemoteCommand=none',
+  '-oPermitLocalCommand=no',
 ] as const;

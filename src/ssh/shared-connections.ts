@@ -4,6 +4,7 @@
  * ControlMaster that ends with this process, however the process exits.
  */
 import type { ChildProcess } from 'node:child_process';
+import { findSshReason } from '../core/text/ssh-errors.ts';
 import { formatDuration } from '../core/text/quantity.ts';
 import { startProcess } from '../os/processes/child-process.ts';
 import { privatePaths, verifyPrivateDirectory } from '../installation/private-directory.ts';
@@ -78,7 +79,8 @@ function waitUntilConnected(
       output = `${output.slice(-TAIL_CHARACTERS)}${String(chunk)}`;
       if (output.includes(READY_LINE)) resolve({ argv });
     });
-    master.on('close', () => fail(errors));
+    // The shell of a closed account gives its reason on stdout.
+    master.on('close', () => fail(findSshReason(errors) ? errors : output));
     setTimeout(fail, limitMs, `no response within ${formatDuration(limitMs)}`).unref();
   });
 }

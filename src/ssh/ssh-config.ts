@@ -2,6 +2,7 @@
  * Decides how to log in to a host, from the user's ssh configuration. ssh itself evaluates that
  * configuration (`ssh -G`), so `Include`, `Match` and command-line options all count.
  */
+import { listGpuOptions, parseSlurmTarget } from './slurm-step.ts';
 import { readProgramOutput } from '../os/processes/child-process.ts';
 import { DEFAULT_CONNECT_TIMEOUT_MS, isSsh, type LoginMethod } from './remote-shell.ts';
 
@@ -17,6 +18,17 @@ const ROUTE_PATTERN =
   /^(?:hostname|port|user|proxy\w+|controlpath|hostkeyalias|stricthost\w+|\w+file) .*/gm;
 
 /**
+ * The settings that would change a session's streams or lifetime, with their defaults. An older ssh
+ * rejects these options, so each is passed only to one that reports another value.
+ */
+const sessionDefaults = {
+  sessiontype: 'default',
+  stdinnull: 'no',
+  forkafterauthentication: 'no',
+  channeltimeout: 'none',
+};
+
+/**
  * Returns the ways to log in, in the order in which to try them. Assumes ssh's defaults if the remote
  * shell is not ssh, or if it fails.
  *
@@ -30,13 +42,20 @@ export async function listLoginMethods(
   env: NodeJS.ProcessEnv,
   prefersMaster?: boolean,
 ): Promise<readonly [LoginMethod, ...LoginMethod[]]> {
+  const slurmTarget = parseSlurmTarget(destination);
   const query = (...flags: string[]) => querySsh(shell, destination, env, ...flags);
   const text = (await query('-G')) ?? '';
   const hasMaster = /^controlpath /m.test(text) && (await query('-O', 'check')) !== undefined;
 
   const connectTimeoutMs = chooseConnectTimeoutMs(text);
   const route = listRouteOptions(text);
-  const method = (usesMaster: boolean): LoginMethod => ({ connectTimeoutMs, usesMaster, route });
+  const overrides = slurmTarget ? await listGpuOptions(slurmTarget, env) : listOverrides(text);
+  const method = (usesMaster: boolean): LoginMethod => ({
+    connectTimeoutMs,
+    usesMaster,
+    route,
+    overrides,
+  });
   const isMasterFirst = prefersMaster ?? !/^controlpersist no$/m.test(text);
   return hasMaster ? [method(isMasterFirst), method(!isMasterFirst)] : [method(false)];
 }
@@ -50,8 +69,16 @@ export async function querySsh(
 ): Promise<string | undefined> {
   if (!isSsh(shell, destination)) return undefined;
   const [program = 'ssh', ...options] = shell;
-  const argv = [program, ...options, ...flags, '--', destination];
+  // Without a command, ssh rejects ForkAfterAuthentication, and with one RemoteCommand.
+  const argv = [program, ...options, '-oRemoteCommand=none', ...flags, '--', destination, 'true'];
   return await readProgramOutput(argv, { env, timeout: QUERY_TIMEOUT_MS });
+}
+
+/** Returns the options that restore `sessionDefaults`. */
+function listOverrides(text: string): string[] {
+  return Object.entries(sessionDefaults)
+    .filter(([name, value]) => new RegExp(`^${name} (?!${value}$)`, 'm').test(text))
+    .map(([name, value]) => `-o${name}=${value}`);
 }
 
 function chooseConnectTimeoutMs(text: string): number {

@@ -8,6 +8,8 @@ import { waitUntil } from './wait.ts';
 
 /** The number of CPUs that slurm.conf declares for each node. */
 const CPUS_PER_NODE = 8;
+/** Slurm numbers only GPUs that have a device file. */
+const STAND_IN_DEVICES = ['/dev/full', '/dev/null', '/dev/random', '/dev/zero'];
 const STARTUP_TIMEOUT_MS = 120_000;
 const SRUN_TIMEOUT_MS = 15_000;
 
@@ -15,13 +17,22 @@ const SRUN_TIMEOUT_MS = 15_000;
  * Starts Slurm, and waits until it can run a job on all `nodes`. Slurm's processes are killed when
  * the lab is destroyed.
  *
+ * @param gpusPerNode If not 0, Slurm also counts memory, and hands out these GPUs without hiding the others.
  * @returns The value of SLURM_CONF for Slurm's commands.
  */
-export async function startSlurm(lab: Lab, nodes: readonly string[]): Promise<string> {
+export async function startSlurm(
+  lab: Lab,
+  nodes: readonly string[],
+  gpusPerNode = 0,
+): Promise<string> {
   const directory = `${lab.directory}/slurm`;
   for (const name of ['state', ...nodes]) mkdirSync(`${directory}/${name}`, { recursive: true });
   const file = `${directory}/slurm.conf`;
-  writeFileSync(file, formatSlurmConf(lab, directory, nodes));
+  writeFileSync(file, formatSlurmConf(lab, directory, nodes, gpusPerNode));
+  if (gpusPerNode > 0) {
+    const devices = STAND_IN_DEVICES.slice(0, gpusPerNode).map((path) => `Name=gpu File=${path}\n`);
+    writeFileSync(`${directory}/gres.conf`, devices.join(''));
+  }
   const options = { environment: { SLURM_CONF: file }, directory };
   await lab.runFrom('h1', ['slurmctld', '-i', '-L', `${directory}/slurmctld.log`], options);
   for (const node of nodes) await lab.runFrom(node, ['slurmd', '-N', node], options);
@@ -43,7 +54,13 @@ export async function startSlurm(lab: Lab, nodes: readonly string[]): Promise<st
  * network. The CPU count is fake, so that a benchmark can run as many concurrent jobs under Slurm
  * as under the other tools in the comparison.
  */
-function formatSlurmConf(lab: Lab, directory: string, nodes: readonly string[]): string {
+function formatSlurmConf(
+  lab: Lab,
+  directory: string,
+  nodes: readonly string[],
+  gpus: number,
+): string {
+  const resources = gpus > 0 ? ` RealMemory=16000 Gres=gpu:${gpus}` : '';
   const controller = lab.host('h1').address;
   const settings = {
     ClusterName: 'bench',
@@ -54,7 +71,8 @@ function formatSlurmConf(lab: Lab, directory: string, nodes: readonly string[]):
     ProctrackType: 'proctrack/linuxproc',
     TaskPlugin: 'task/none',
     SelectType: 'select/cons_tres',
-    SelectTypeParameters: 'CR_Core',
+    SelectTypeParameters: gpus > 0 ? 'CR_Core_Memory' : 'CR_Core',
+    ...(gpus > 0 && { GresTypes: 'gpu', DefMemPerCPU: '1' }),
     SlurmdParameters: 'config_overrides',
     MpiDefault: 'none',
     ReturnToService: '2',
@@ -69,7 +87,7 @@ function formatSlurmConf(lab: Lab, directory: string, nodes: readonly string[]):
     ...Object.entries(settings).map(([name, value]) => `${name}=${value}`),
     ...nodes.map(
       (node) =>
-        `NodeName=${node} NodeAddr=${lab.host(node).address} CPUs=${CPUS_PER_NODE} State=UNKNOWN`,
+        `NodeName=${node} NodeAddr=${lab.host(node).address} CPUs=${CPUS_PER_NODE}${resources} State=UNKNOWN`,
     ),
     `PartitionName=all Nodes=${nodes.join(',')} Default=YES MaxTime=INFINITE State=UP`,
     '',

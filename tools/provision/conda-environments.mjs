@@ -27,6 +27,7 @@ const packagesByEnvironment = {
   // TensorBoard 2.20 imports pkg_resources, which later versions of setuptools lack.
   recipes: 'python=3.12 conda curl jupyterlab tensorboard setuptools=80',
   uv: 'uv',
+  nushell: 'nushell',
 };
 
 /** The names of all environments. A test declares that it needs one with the tag `conda:NAME`. */

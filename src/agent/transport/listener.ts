@@ -12,6 +12,9 @@ import { once } from 'node:events';
 import { chmodSync, lstatSync, renameSync, unlinkSync, utimesSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
+import { orUndefined } from '../../core/result.ts';
+import { privatePaths } from '../../installation/private-directory.ts';
+import { acquireLock } from '../../os/blocking-calls.ts';
 import { checkSocketPath } from '../../os/sockets/socket-path.ts';
 import { randomName } from '../../os/random-name.ts';
 
@@ -53,6 +56,7 @@ export async function listenAt(path: string, options: ListenerOptions): Promise<
   const identity = readSocketIdentity(temporaryPath);
   renameIntoPlace(path, temporaryPath);
 
+  const directoryLock = protectFromCleaners(dirname(path));
   let isClosing = false;
   let timer = setTimeout(poll, POLL_INTERVAL_MS);
 
@@ -73,10 +77,20 @@ export async function listenAt(path: string, options: ListenerOptions): Promise<
     if (readSocketIdentity(path) === identity) unlinkSync(path);
     // This resets the connections in the accept queue. A client that gets no HELLO connects again.
     server.close();
+    directoryLock?.[Symbol.dispose]();
     options.onClose();
   }
 
   return { close };
+}
+
+/**
+ * Locks the socket's directory, if that is dsh's own. systemd-tmpfiles skips a locked directory, but
+ * does not see that a renamed socket is in use.
+ */
+function protectFromCleaners(directory: string): Disposable | undefined {
+  if (directory !== privatePaths.temporary()) return undefined;
+  return orUndefined(() => acquireLock(directory, 'shared'));
 }
 
 function chooseTemporaryPath(path: string): string {

@@ -17,15 +17,18 @@ export function buildLoginScript(target: SshTarget, action: LoginAction, id: str
   const { environment, hasIncompatibleDsh: skipsPath, origin } = target;
   // The control socket (`native/transport/control-socket.c`) shows the remote end even without dshexec.
   const isRunning = `grep -qs @${TRANSPORT_SOCKET_PREFIX}r${id.slice(0, id.length / 2)} /proc/net/unix`;
-  const wrap = (dshexec: string): string =>
-    `sh -c '${checkHost(isRunning, origin?.hostId)}' && ${dshexec} --transport ${action} ${id}`;
-  if (environment['DSH_EXEC']) return wrap(environment['DSH_EXEC']);
+  const check = checkHost(isRunning, origin?.hostId);
+  const options = `--transport ${action} ${id}`;
+  // This variable may use the syntax of the login shell.
+  if (environment['DSH_EXEC']) return `sh -c '${check}' && ${environment['DSH_EXEC']} ${options}`;
 
   // Any version can reach a remote end that is already running.
   const digest = action === 'start' ? installationDigest() : '*';
   const exitIfGone = action === 'start' ? '' : `${isRunning} || exit ${exitStatuses.lost}; `;
   const search = { digest, ifMissing: exitIfGone + REQUEST_INSTALLER, skipsPath };
-  return wrap(runnerCommand({ ...search, clusterId: findClusterId(environment) }));
+  const runner = runnerCommand({ ...search, clusterId: findClusterId(environment) });
+  // Nushell has no && operator.
+  return `sh -c '${check}; exec "$@"' sh ${runner} ${options}`;
 }
 
 /**

@@ -2,6 +2,7 @@
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import type { Duplex, Writable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
+import { parseSlurmTarget } from '../../ssh/slurm-step.ts';
 import { TRANSPORT_PREAMBLE } from '../../core/names.ts';
 import { exitStatuses } from '../../core/outcome.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
@@ -112,7 +113,20 @@ export async function startLogin(
   const timeoutMs = extendTimeoutMs(options.timeoutMs, method);
 
   const child = await spawnWithPipes([...wrapper, ...argv], env, 'pipe');
-  return new RunningLogin(child, { target, action, method, program: argv[0], timeoutMs });
+  return new RunningLogin(child, {
+    target,
+    action,
+    method,
+    program: nameProgram(target, argv),
+    timeoutMs,
+  });
+}
+
+function nameProgram(
+  { destination }: SshTarget,
+  [program]: readonly [string, ...string[]],
+): string {
+  return parseSlurmTarget(destination) ? 'srun' : program;
 }
 
 interface LoginSettings {

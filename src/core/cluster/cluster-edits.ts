@@ -1,11 +1,12 @@
 /** Edits the text of a cluster file line by line, so that comments and settings are preserved. */
-import { parseClusterFile } from './cluster-file.ts';
+import { isHostname, parseClusterFile } from './cluster-file.ts';
 import type { ClusterNode } from './cluster.ts';
 
 /** Matches where a line's attributes end: before its comment and any trailing blanks. */
 const attributesEnd = /\s*(?:#|$)/;
 /** Matches a `cpus=` attribute outside a comment, and captures what precedes it. */
-const cpusAttribute = /^([^#]*?)\s+cpus=[^\s#]*/;
+const cpusAttribute = /^([^#]*?)\s+(?:cpus|slots)=[^\s#]*/;
+const hostnameAttribute = /^([^#]*?)\s+hostname=[^\s#]*/;
 
 /** A node to add to the cluster file. */
 export interface NewNode {
@@ -65,6 +66,16 @@ export function removeNodes(text: string, names: readonly string[]): string {
 export function makeSubmitOnly(text: string, name: string): string {
   return editNodeLine(text, name, (line) =>
     line.replace(cpusAttribute, '$1').replace(attributesEnd, ' cpus=0$&'),
+  );
+}
+
+/** Returns a cluster file that has a node's current host name, unless that is its name. */
+export function recordHostname(text: string, name: string, hostname: string): string {
+  const known = parseNodes(text).find((node) => node.name === name)?.hostname ?? name;
+  if (hostname === known || !isHostname(hostname)) return text;
+  const attribute = hostname === name ? '' : ` hostname=${hostname}`;
+  return editNodeLine(text, name, (line) =>
+    line.replace(hostnameAttribute, '$1').replace(attributesEnd, `${attribute}$&`),
   );
 }
 

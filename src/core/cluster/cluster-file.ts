@@ -7,6 +7,8 @@
  * nice and pool. One line may instead be `broadcast=ADDRESS`, which enables discovery.
  */
 import * as v from 'valibot';
+import { translateHostList } from './other-formats.ts';
+import { type GpuChoice, gpuChoices } from '../offered-gpus.ts';
 import type { Result } from '../result.ts';
 import { addressesOf, type ClusterNode, defaultNode } from './cluster.ts';
 
@@ -87,6 +89,8 @@ function checkBroadcastLine(
 /** Parses the fields of one line. Returns the node, or an error message. */
 function parseNode(fields: readonly string[]): ClusterNode | string {
   const name = fields[0]!;
+  const translation = translateHostList(fields);
+  if (translation) return `'${fields.join(' ')}' is another program's format; ${translation}`;
   if (!isNodeName(name)) {
     return `node name '${name}': expected letters, digits, '.', '-', '_' or ':', and no leading '-'`;
   }
@@ -113,9 +117,11 @@ function parseAttributes(fields: readonly string[]): Attribute | string {
   const attributes: Attribute = {};
   const keys = new Set<string>();
   for (const field of fields) {
-    const attribute = parseAttribute(field);
+    // Open MPI's host files count CPUs as slots.
+    const canonical = field.replace(/^slots=/, 'cpus=');
+    const attribute = parseAttribute(canonical);
     if (typeof attribute === 'string') return attribute;
-    const key = field.slice(0, field.indexOf('='));
+    const key = canonical.slice(0, canonical.indexOf('='));
     if (keys.has(key)) return `'${field}': ${key} is set twice`;
     keys.add(key);
     Object.assign(attributes, attribute);
@@ -133,6 +139,11 @@ function isNodeName(text: string): boolean {
   return (
     text.length <= NODE_NAME_CHARACTERS_MAX && /^[\p{L}\p{N}_.:][\p{L}\p{N}_.:-]*$/u.test(text)
   );
+}
+
+/** Returns whether `text` can be the value of `hostname=`. */
+export function isHostname(text: string): boolean {
+  return /^[\w.-]{1,64}$/.test(text);
 }
 
 /** Accepts a decimal number in (0, 1e6]. A larger one is assumed to be a typo. */
@@ -161,10 +172,20 @@ const attributeDefinitions: Readonly<Record<string, AttributeDefinition>> = {
     isValid: (text) => text !== '' && !text.startsWith('-'),
     parse: (destination) => ({ destination }),
   },
+  hostname: {
+    expected: 'letters, digits, dots, hyphens and underscores',
+    isValid: isHostname,
+    parse: (hostname) => ({ hostname }),
+  },
   cpus: {
     expected: 'a number above 0, or 0 for a submit-only node',
     isValid: (text) => text === '0' || isPositiveNumber(text),
     parse: (text) => (text === '0' ? { isSubmitOnly: true } : { cpus: Number(text) }),
+  },
+  gpus: {
+    expected: `${gpuChoices.join(' or ')}; dshd counts the GPUs itself`,
+    isValid: (text) => gpuChoices.includes(text as GpuChoice),
+    parse: (text) => ({ gpus: text as GpuChoice }),
   },
   speed: {
     expected: 'a number above 0',
@@ -222,7 +243,7 @@ function describeConflict(
   duplicateAddress: string | undefined,
 ): string {
   if (node.name === other.node.name) {
-    return `node '${node.name}' is listed twice, first on line ${other.line}`;
+    return `node '${node.name}' is listed twice, first on line ${other.line}; for several CPUs, write '${node.name} cpus=N' once`;
   }
   return duplicateAddress !== undefined
     ? `address ${duplicateAddress} is already used by '${other.node.name}' on line ${other.line}`

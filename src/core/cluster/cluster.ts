@@ -1,4 +1,5 @@
 /** The cluster's membership and per-node settings, as the cluster file defines them. */
+import type { GpuChoice } from '../offered-gpus.ts';
 import { findNearest } from '../text/nearest.ts';
 
 /** A node and its settings from the cluster file. */
@@ -22,6 +23,8 @@ export interface ClusterNode {
   readonly otherAddresses?: readonly string[];
   /** The ssh destination. Defaults to the name. */
   readonly destination: string;
+  /** What the host calls itself, if that is not its name. The Slurm commands accept either. */
+  readonly hostname?: string;
   /** CPUs that jobs may use. Overrides the number that the node measures. */
   readonly cpus?: number;
   /**
@@ -37,6 +40,8 @@ export interface ClusterNode {
    * interactive session on the node, otherwise 0.
    */
   readonly nice?: number;
+  /** The GPUs that the node offers. Default: NVIDIA's, or else AMD's discrete ones. */
+  readonly gpus?: GpuChoice;
   /** The name of the node's pool (see `poolOf`). */
   readonly pool?: string;
 }

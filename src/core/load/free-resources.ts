@@ -118,6 +118,17 @@ export function countFreeGpus(
   return gpus.filter((gpu) => gpu.state === 'free').length;
 }
 
+/** Returns `Candidate.hidesGpus`. */
+export function hidesGpus(
+  state: DaemonState,
+  nodeIndex: number,
+  { wait }: JobConstraints,
+): boolean {
+  if (wait?.gpus || !hasGpus(state, nodeIndex)) return false;
+  const gpus = listReportedGpus(state, nodeIndex);
+  return gpus.length > 0 && gpus.every((gpu) => gpu.state !== 'free');
+}
+
 function fillInUnifiedMemorySize<AnyGpu extends Gpu>(gpu: AnyGpu, nodeMemoryBytes: number): AnyGpu {
   return gpu.totalBytes > 0 ? gpu : { ...gpu, totalBytes: nodeMemoryBytes };
 }

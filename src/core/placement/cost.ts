@@ -52,6 +52,8 @@ const DISCOUNT_PER_MEMORY_DOUBLING = 0.0025;
  * that a large one finds enough GPUs on another node.
  */
 const SURCHARGE_PER_FREE_GPU = 0.01;
+/** The surcharge for a node on which a command that may want a GPU would see none. */
+const SURCHARGE_FOR_HIDDEN_GPUS = 0.03;
 const GIBIBYTE = 2 ** 30;
 
 type CostTerms = Readonly<Record<'time' | 'idle' | 'memory' | 'gpus', number>>;
@@ -68,7 +70,8 @@ function computeTerms(node: Candidate, job: JobResources, load: number): CostTer
     time,
     idle: -time * DISCOUNT_PER_CPU_DOUBLING * countDoublings(node.cpus - load),
     memory: -time * DISCOUNT_PER_MEMORY_DOUBLING * countDoublings(freeGibibytes),
-    gpus: time * SURCHARGE_PER_FREE_GPU * node.freeGpus,
+    gpus:
+      time * (node.hidesGpus ? SURCHARGE_FOR_HIDDEN_GPUS : SURCHARGE_PER_FREE_GPU * node.freeGpus),
   };
 }
 

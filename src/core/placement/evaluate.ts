@@ -4,7 +4,7 @@ import { ageOf, msSinceLastSeen, type ReportTable } from '../state/report-table.
 import { usableAgeMs } from '../gossip/peers.ts';
 import { estimateRttMs } from '../state/round-trips.ts';
 import { localReport } from '../load/local-load.ts';
-import { countFreeGpus } from '../load/free-resources.ts';
+import { countFreeGpus, hidesGpus } from '../load/free-resources.ts';
 import { formatDuration } from '../text/quantity.ts';
 import {
   decodeLoadReport,
@@ -232,6 +232,7 @@ function toCandidate(
     freeBytes: Math.min(report.totalBytes, report.freeBytes - extraBytes),
     totalBytes: report.totalBytes,
     freeGpus: countFreeGpus(state, nodeIndex, constraints),
+    hidesGpus: !evaluationContext.isClassic && hidesGpus(state, nodeIndex, constraints),
     jobs: Math.max(0, report.jobs + virtual.jobs - own.jobs),
     loadWeight,
     memoryWeight,

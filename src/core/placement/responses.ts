@@ -189,11 +189,13 @@ function toNodeStatus(evaluationContext: EvaluationContext, evaluation: Evaluati
   const foreignJobs = listForeignJobs(state, nodeIndex);
   const mount = getMountSupport(state, nodeIndex);
   const report = self ? evaluationContext.local : readReport(state.table, nodeIndex);
-  const route = state.routeOf?.(state.roster.nodes[nodeIndex]!.id);
+  const { id, destination, hostname } = state.roster.nodes[nodeIndex]!;
+  const route = state.routeOf?.(id);
   return {
     name,
     state: stateOf(evaluation),
-    destination: state.roster.nodes[nodeIndex]!.destination,
+    destination,
+    ...(hostname !== undefined && { hostname }),
     load,
     loadavg,
     cpus,

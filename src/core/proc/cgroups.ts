@@ -133,7 +133,7 @@ export interface MemoryGroup {
 
 interface MemoryUsage {
   readonly limitBytes: number;
-  /** The memory in use, excluding the inactive page cache, which the kernel reclaims first. */
+  /** The memory in use, excluding the caches that the kernel can reclaim. */
   readonly usedBytes: number;
   /** The group's memory pressure from 0 to 1, as `parsePressure` returns it. */
   readonly pressure: number;
@@ -176,18 +176,19 @@ export function readMemoryUsage(read: ReadText, group: MemoryGroup): MemoryUsage
   const files = memoryFiles[group.version];
   const used = parseBytes(read(`${group.directory}/${files.usage}`), 0);
   const stat = read(`${group.directory}/memory.stat`) ?? '';
-  const inactiveCache = findNamedNumber(stat, files.inactive) ?? 0;
+  const cache = files.caches.reduce((sum, key) => sum + (findNamedNumber(stat, key) ?? 0), 0);
   const pressure = parsePressure(read(`${group.directory}/memory.pressure`) ?? '') ?? 0;
-  return { limitBytes: group.limitBytes, usedBytes: Math.max(0, used - inactiveCache), pressure };
+  return { limitBytes: group.limitBytes, usedBytes: Math.max(0, used - cache), pressure };
 }
 
 /**
- * For each cgroup version: the file that holds the memory usage, and the memory.stat key of the
- * inactive page cache. In v1, only the `total_` keys include child groups. In v2, all keys do.
+ * For each cgroup version: the file that holds the memory usage, and the memory.stat keys of the
+ * reclaimable caches. A page that was read twice is active, and stays so until memory is short. A tmpfs
+ * is in neither list. In v1, only the `total_` keys include child groups. In v2, all keys do.
  */
 const memoryFiles = {
-  1: { usage: 'memory.usage_in_bytes', inactive: 'total_inactive_file ' },
-  2: { usage: 'memory.current', inactive: 'inactive_file ' },
+  1: { usage: 'memory.usage_in_bytes', caches: ['total_inactive_file ', 'total_active_file '] },
+  2: { usage: 'memory.current', caches: ['inactive_file ', 'active_file ', 'slab_reclaimable '] },
 } as const;
 
 /** Parses cpu.max: `50000 100000` is half a CPU, and `max 100000` is unlimited. */

@@ -47,3 +47,16 @@ export function suggestDshctl(
 ): string {
   return formatSuggestion(['dshctl', subcommand, ...listShellOptions(remoteShell), ...args]);
 }
+
+/**
+ * Returns a command that has sh run a script, whatever the login shell. Nushell cannot quote a single
+ * quote, csh a newline or an exclamation mark, and fish reads backslashes.
+ */
+export function wrapForLoginShell(script: string): string {
+  const escape = (character: string): string =>
+    `\\0${character.codePointAt(0)!.toString(8).padStart(3, '0')}`;
+  const encoded = script.replaceAll(/['!\\\n]/g, escape);
+  return encoded === script
+    ? `sh -c '${script}'`
+    : `sh -c 'eval "$(printf %b "$1")"' sh '${encoded}'`;
+}

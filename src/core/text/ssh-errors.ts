@@ -113,6 +113,24 @@ const rules: readonly Rule[] = [
       /Connection (refused|timed out|reset|closed)|No route to host|Network is unreachable|kex_exchange_identification/,
     check: 'connection',
     problem: 'ssh cannot connect to HOST: REASON',
-    fix: 'check that the host is up, that sshd is running (systemctl status ssh), and that no firewall blocks it',
+    fix: 'check that the host is up, that sshd is running (systemctl status ssh), and that no firewall blocks it; after several failed logins, sshd refuses an address for some minutes',
   },
 ];
+
+/** Matches what OpenSSH prints whether or not a login succeeds, including its log at a verbose level. */
+const NOTICE =
+  /^(?:\*\* |Warning: Permanently added |debug\d: |OpenSSH_\d|Authenticated to |Transferred: |Bytes per second: ).*\n?/gm;
+
+/** Returns the last line of a login's stderr that may be the reason for its failure, or an empty string. */
+export function findSshReason(stderr: string): string {
+  return dropSshNotices(stderr)
+    .trim()
+    .split(/[\r\n]+/)
+    .at(-1)!
+    .trim();
+}
+
+/** Removes OpenSSH's warnings and log from a login's stderr. */
+export function dropSshNotices(stderr: string): string {
+  return stderr.replaceAll('\r\n', '\n').replaceAll(NOTICE, '');
+}

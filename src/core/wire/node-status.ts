@@ -71,6 +71,7 @@ export const nodeStatusSchema = v.pipe(
       ),
     ),
     destination: v.pipe(v.string(), v.description('The ssh destination.')),
+    hostname: exactOptionalField(v.string(), 'The host name, if it is known to differ.'),
     load: v.pipe(nonNegative, v.description('Runnable processes, plus jobs about to start.')),
     loadavg: v.pipe(nonNegative, v.description('One-minute load average, plus reservations.')),
     cpus: v.pipe(nonNegative, v.description('CPUs that jobs may use; 0 if unknown.')),

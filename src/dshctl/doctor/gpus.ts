@@ -1,4 +1,5 @@
 /** The GPU check: compares what a node's daemon reports with what nvidia-smi shows to a job there. */
+import { isInSlurmJob } from '../../core/offered-gpus.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { formatCount } from '../../core/text/quantity.ts';
 import { quoteForShell } from '../../core/text/shell-command.ts';
@@ -33,7 +34,9 @@ export function checkGpus(
       fix: `run nvidia-smi in a login on ${node}; if that fails too, check the driver and your access to /dev/nvidia*, and otherwise use dsh --node-system`,
     };
   }
-  if (job && Math.min(job.count, GPUS_MAX) > count) {
+  // A node offers only what Slurm has given it, and only one vendor's GPUs.
+  const isPartial = isInSlurmJob(process.env) || gpus.some(({ kind }) => kind === 'amd');
+  if (job && !isPartial && Math.min(job.count, GPUS_MAX) > count) {
     return {
       problem: `nvidia-smi lists ${formatCount(job.count, 'GPU')} in a job, but dshd sees ${count}`,
       fix: 'restart dshd with nvidia-smi in its PATH and access to /dev/nvidia*; for systemd, see systemctl cat dshd, and remove any PrivateDevices=',
@@ -77,7 +80,7 @@ export async function queryJobGpus(
     timeout: 2 * timeoutMs,
   });
 
-  const count = new Set(result.stdout.match(/^\d+, GPU-/gm)).size;
+  const count = new Set(result.stdout.match(/^\d+, (?:GPU-|[\da-f]{8}-)/gm)).size;
   // nvidia-smi prints its errors to stdout.
   const [message] = `${result.stdout}\n${result.stderr}`.trim().split('\n');
   return { count, error: count > 0 ? '' : cleanText(message || 'no output', TEXT_LENGTH_MAX) };

@@ -2,6 +2,7 @@
 import { hostname } from 'node:os';
 import type { Readable } from 'node:stream';
 import { execa } from 'execa';
+import { listLoginMethods } from '../../ssh/ssh-config.ts';
 import { formatDuration } from '../../core/text/quantity.ts';
 import { remoteArgv } from '../../ssh/remote-shell.ts';
 import { exitError, dshctlStatuses } from '../../cli/exit-status.ts';
@@ -57,7 +58,8 @@ export async function startSlurmStep(
   command: string,
   input: string,
 ): Promise<string> {
-  const [program, ...args] = remoteArgv([], destination, command);
+  const [method] = await listLoginMethods([], destination, process.env);
+  const [program, ...args] = remoteArgv([], destination, command, method);
   const step = execa(program, args, { input, detached: true, all: true, reject: false });
   // execa's own timeout cannot be canceled, and would kill the step later.
   const timer = setTimeout(() => step.kill('SIGKILL'), timeoutMs);

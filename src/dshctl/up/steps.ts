@@ -6,7 +6,12 @@
  * if it was already listed. Running the steps again does only what remains to be done.
  */
 import { networkInterfaces } from 'node:os';
-import { addNodes, makeSubmitOnly, parseNodes } from '../../core/cluster/cluster-edits.ts';
+import {
+  addNodes,
+  makeSubmitOnly,
+  parseNodes,
+  recordHostname,
+} from '../../core/cluster/cluster-edits.ts';
 import { recordUsedHost } from '../../installation/used-hosts.ts';
 import type { Host } from '../../ssh/remote-command.ts';
 import type { RemoteShell } from '../../ssh/shell-options.ts';
@@ -103,10 +108,13 @@ function buildClusterFile({ cluster, isSubmitOnly }: Plan, ready: readonly Plann
   const localAddresses = Object.values(networkInterfaces()).flatMap((each = []) =>
     each.map(({ address }) => address),
   );
-  const text = addNodes(
+  let text = addNodes(
     cluster.text,
     assignAddresses(ready, parseNodes(cluster.text), localAddresses),
   );
+  for (const { host, facts } of ready) {
+    text = recordHostname(text, host.name, facts('hostname')[0] ?? '');
+  }
   return isSubmitOnly ? makeSubmitOnly(text, ready[0]!.host.name) : text;
 }
 

@@ -2,36 +2,47 @@
  * Monitors the local node's GPUs: driver readings, the locks with which dsh jobs claim their GPUs,
  * and processes that use a GPU without a lock.
  */
+import { existsSync } from 'node:fs';
 import { uptime } from 'node:os';
 import {
   type GpuProcess,
-  type GpuReading,
   type GpuUsage,
   classifyGpu,
   type LocalGpu,
   parseGpuLocks,
 } from '../../core/gpus.ts';
+import { type GpuChoice, selectOfferedGpus } from '../../core/offered-gpus.ts';
+import { canOpen, listAmdCards, readAmdCard } from './amd.ts';
 import { startNvidiaMonitor } from './nvidia.ts';
 import type { DshdOptions } from '../options.ts';
-import { listNames, readLink, readText } from '../../os/read-files.ts';
+import { readText } from '../../os/read-files.ts';
 import { getProcessOwner, getUserName } from './user-names.ts';
 
-/** A source of the current state of all local GPUs. */
+/** A source of the current state of the GPUs that the local node offers. */
 export interface GpuMonitor {
-  read(): readonly LocalGpu[];
+  read(choice: GpuChoice | undefined): readonly LocalGpu[];
   close(): void;
 }
 
 /** Starts monitoring NVIDIA GPUs through nvidia-smi, and AMD GPUs through sysfs. */
-export function startGpuMonitor(options: Pick<DshdOptions, 'procfs' | 'sysfs'>): GpuMonitor {
+export function startGpuMonitor(
+  options: Pick<DshdOptions, 'procfs' | 'sysfs' | 'mountProbeFile'>,
+): GpuMonitor {
   const { procfs, sysfs } = options;
+  // The daemon of the systemd unit lacks its users' access to devices.
+  const isSandboxed = options.mountProbeFile !== undefined;
   const nvidia = startNvidiaMonitor(process.env, sysfs);
   // The cards are enumerated only once, because GPUs are not hot-plugged.
-  const amdCards = listAmdCards(`${sysfs}/class/drm`);
+  const amdCards = listAmdCards(sysfs, isSandboxed ? existsSync : canOpen);
+  const readAmdCards = (isIntegrated: boolean) =>
+    amdCards.filter((card) => card.isIntegrated === isIntegrated).map(readAmdCard);
   let owners: ReadonlyMap<number, string> = new Map();
   return {
-    read() {
-      const readings = [...nvidia.readings(), ...amdCards.map(readAmdCard)];
+    read(choice) {
+      // A reading may wake integrated graphics from their power saving.
+      const integrated = choice === 'integrated' ? readAmdCards(true) : [];
+      const all = { nvidia: nvidia.readings(), amd: readAmdCards(false), integrated };
+      const readings = selectOfferedGpus(all, choice, process.env);
       if (readings.length === 0) return [];
       const processes = nvidia.processes();
       owners = updateOwners(owners, processes, procfs);
@@ -77,41 +88,4 @@ function createAncestryTest(procfs: string): GpuUsage['isDescendant'] {
     return ancestorsByPid.get(pid)!;
   }
   return (pid, ancestor) => listAncestors(pid).includes(ancestor);
-}
-
-const AMD_VENDOR = '0x1002';
-/** A card with less dedicated memory than this is taken to be an integrated GPU, and is ignored. */
-const VRAM_BYTES_MIN = 2 ** 31;
-
-interface AmdCard {
-  /** The path of the card's device directory in sysfs. */
-  readonly device: string;
-  /** The PCI address, such as 0000:62:00.0. Programs number GPUs in order of this address. */
-  readonly address: string;
-}
-
-function listAmdCards(drm: string): readonly AmdCard[] {
-  return listNames(drm)
-    .filter((name) => /^card\d+$/.test(name))
-    .map((name) => {
-      const device = `${drm}/${name}/device`;
-      return { device, address: readLink(device)?.split('/').at(-1) ?? name };
-    })
-    .filter(({ device }) => readText(`${device}/vendor`)?.trim() === AMD_VENDOR)
-    .filter(({ device }) => Number(readText(`${device}/mem_info_vram_total`)) >= VRAM_BYTES_MIN)
-    .toSorted((a, b) => (a.address < b.address ? -1 : 1));
-}
-
-function readAmdCard({ device, address }: AmdCard, index: number): GpuReading {
-  const busyPercent = readText(`${device}/gpu_busy_percent`);
-  return {
-    index,
-    id: address,
-    kind: 'amd',
-    model: readText(`${device}/product_name`)?.trim() || 'AMD GPU',
-    totalBytes: Number(readText(`${device}/mem_info_vram_total`)),
-    usedBytes: Number(readText(`${device}/mem_info_vram_used`)),
-    ...(busyPercent !== undefined && { utilization: Number(busyPercent) / 100 }),
-    isUnusable: false,
-  };
 }

@@ -188,14 +188,17 @@ function listPlaceholderReadings(sysfs: string): readonly GpuReading[] {
 }
 
 /** The fields queried from nvidia-smi, in the order in which the parsers below expect them. */
-const gpuFields = 'index,uuid,name,memory.total,memory.used,utilization.gpu';
+const gpuFields = 'index,uuid,name,memory.total,memory.used,utilization.gpu,mig.mode.current';
 const processFields = 'gpu_uuid,pid,used_memory';
+/** Jetson's UUIDs have no prefix. */
+const GPU_ID = /^(?:GPU-\S+|[\da-f-]{36})$/;
 
 /** Parses one line of `--query-gpu` output. Returns undefined for other lines, such as errors. */
 export function parseGpuRow(line: string): GpuReading | undefined {
   const fields = line.split(', ');
-  const [index = '', id = '', model = '', total = '', used = '', busy = ''] = fields;
-  if (fields.length !== 6 || !/^\d{1,3}$/.test(index) || !id.startsWith('GPU-')) return undefined;
+  const [index = '', id = '', model = '', total = '', used = '', busy = '', mig = ''] = fields;
+  const isRow = busy !== '' && fields.length <= 7 && /^\d{1,3}$/.test(index);
+  if (!isRow || !GPU_ID.test(id)) return undefined;
 
   const totalBytes = parseMebibytes(total);
   const usedBytes = parseMebibytes(used);
@@ -208,9 +211,17 @@ export function parseGpuRow(line: string): GpuReading | undefined {
     ...(totalBytes !== undefined && { totalBytes }),
     ...(usedBytes !== undefined && { usedBytes }),
     ...(busyPercent !== undefined && { utilization: busyPercent / 100 }),
-    // A GPU that needs a reset, or is partitioned (MIG), reports no utilization.
-    isUnusable: busyPercent === undefined,
+    isUnusable: mig === 'Enabled' || (busyPercent === undefined && !lacksUtilization(fields)),
   };
+}
+
+/**
+ * Returns whether a GPU has no utilization only because it measures none, as on Jetson. One that needs
+ * a reset says so instead, and only one with its own memory can be partitioned (MIG).
+ */
+function lacksUtilization([, , , total, , busy, mig]: readonly string[]): boolean {
+  const isAbsent = (text = ''): boolean => /^\[(?:N\/A|Not Supported)\]$/.test(text);
+  return isAbsent(busy) && (mig === 'Disabled' || isAbsent(mig) || isAbsent(total));
 }
 
 /** Parses `--query-compute-apps` output, skipping malformed lines. */
@@ -218,7 +229,7 @@ export function parseGpuProcesses(text: string): GpuProcess[] {
   return text.split('\n').flatMap((line) => {
     const [gpu = '', pid = '', used = ''] = line.split(', ');
     const usedBytes = parseMebibytes(used);
-    if (!gpu.startsWith('GPU-') || !/^\d+$/.test(pid)) return [];
+    if (!GPU_ID.test(gpu) || !/^\d+$/.test(pid)) return [];
     return { gpu, pid: Number(pid), ...(usedBytes !== undefined && { usedBytes }) };
   });
 }

@@ -2,7 +2,7 @@
 import type { MountSupport } from '../../core/wire/load-report.ts';
 import { hasActiveDrainFile } from '../../installation/drain-file.ts';
 import type { Engine } from '../engine.ts';
-import type { GpuMonitor } from './gpu-monitor.ts';
+import type { LocalGpu } from '../../core/gpus.ts';
 import type { Measurer } from './measure.ts';
 
 /** How often to sample the kernel's run queue. A one-second average consists of five samples. */
@@ -27,7 +27,7 @@ interface Sampler {
 export function createSampler(
   engine: Engine,
   measurer: Measurer,
-  gpuMonitor: GpuMonitor,
+  readGpus: () => readonly LocalGpu[],
   readMountSupport: () => MountSupport,
 ): Sampler {
   let timer: NodeJS.Timeout | undefined;
@@ -40,7 +40,7 @@ export function createSampler(
   function sample(): void {
     const measurement = {
       ...measurer.sample(),
-      gpus: gpuMonitor.read(),
+      gpus: readGpus(),
       mountSupport: readMountSupport(),
       isDrained: hasActiveDrainFile(),
     };

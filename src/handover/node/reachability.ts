@@ -45,8 +45,12 @@ async function probeNode(
 /** Returns why a new login fails, if it does. A running ControlMaster may owe its own to the agent. */
 async function tryLogin(remoteShell: string, destination: string): Promise<string | undefined> {
   const shell = splitRemoteShellCommand(remoteShell);
-  const [{ connectTimeoutMs }] = await listLoginMethods(shell, destination, process.env);
-  const argv = remoteArgv(shell, destination, 'true', { connectTimeoutMs });
+  const [{ connectTimeoutMs, overrides = [] }] = await listLoginMethods(
+    shell,
+    destination,
+    process.env,
+  );
+  const argv = remoteArgv(shell, destination, 'true', { connectTimeoutMs, overrides });
   try {
     const { status, stdout, stderr } = await runProcess(argv, { timeout: 3 * connectTimeoutMs });
     if (status === 0) return undefined;

@@ -1,6 +1,7 @@
 /** Tells how a long-running child process has ended. */
 import type { ChildProcess } from 'node:child_process';
 import type { Readable } from 'node:stream';
+import { findSshReason } from '../../core/text/ssh-errors.ts';
 
 /**
  * How long to wait for EOF on stderr after a process has exited. Another process may hold the pipe open.
@@ -20,13 +21,9 @@ export function trackLastLine(stream: Readable): () => string {
   return () => lastLineOf(tail);
 }
 
-/** Returns the last nonblank line of a program's output, or an empty string. */
+/** Returns the last nonblank line of a program's output, apart from ssh's notices, or an empty string. */
 export function lastLineOf(bytes: Buffer): string {
-  const lines = bytes
-    .subarray(-TAIL_BYTES)
-    .toString('utf8')
-    .split(/[\r\n]+/);
-  return lines.findLast((line) => line.trim() !== '')?.trim() ?? '';
+  return findSshReason(bytes.subarray(-TAIL_BYTES).toString('utf8'));
 }
 
 /**

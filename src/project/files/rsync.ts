@@ -1,6 +1,7 @@
 /** Copies lists of files to and from a node with rsync. */
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
+import { dropSshNotices } from '../../core/text/ssh-errors.ts';
 import { startProcess } from '../../os/processes/child-process.ts';
 import { requireProgram } from '../../os/processes/program-search.ts';
 import { readTail } from '../../os/streams/tail.ts';
@@ -123,7 +124,7 @@ async function runRsync(
   if (rsync.killed) throw new InterruptedError();
   if (status === 0 || status === VANISHED_STATUS) return;
   if (status === PARTIAL_STATUS && mayShrink && hasOnlyShrunk(stderr)) return;
-  throw new Error(`the transfer with ${host.name} failed: ${findCause(stderr)}`);
+  throw new Error(`the transfer with ${host.name} failed: ${findCause(dropSshNotices(stderr))}`);
 }
 
 /**

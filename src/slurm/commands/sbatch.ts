@@ -2,20 +2,26 @@
 import { existsSync, fstatSync, readFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { INPUT_PROBE_NAME } from '../../core/names.ts';
-import { splitArguments } from '../../core/text/shell-command.ts';
 import { runProcessSync } from '../../os/processes/child-process.ts';
 import { findNativeProgram } from '../../os/native-programs.ts';
 import { printLine } from '../../os/streams/print.ts';
 import { callService, getExitCode } from '../job.ts';
-import { type ParsedOptions, type OptionTable, parseOptions } from '../options.ts';
-import { commonOptions } from '../resources.ts';
+import { type ParsedOptions, type OptionTable, parseOptions, warnOfIgnored } from '../options.ts';
+import { commonOptions } from '../job-options.ts';
+import { findForeignDirective, findTextProblem, listDirectives } from '../script-text.ts';
 import { submitSlurmJob } from '../submission.ts';
 
 const optionTable: OptionTable = {
   ...commonOptions,
   supported: `${commonOptions.supported} wrap= parsable W|wait a|array= d|dependency= kill-on-invalid-dep= H|hold b|begin=
-    signal= requeue no-requeue`,
-  ignored: `${commonOptions.ignored} get-user-env? ignore-pbs wait-all-nodes=`,
+    signal= requeue no-requeue ignore-pbs`,
+  ignored: `${commonOptions.ignored} wait-all-nodes=`,
+  warned: {
+    ...commonOptions.warned,
+    'a job gets your current environment': 'get-user-env?',
+    'each task gets its own CPUs': 'O|overcommit',
+  },
+  unsupported: { ...commonOptions.unsupported, 'use --export instead': 'export-file=' },
   example: ['Run a script on four CPUs', 'sbatch -c 4 job.sh'],
 };
 
@@ -23,31 +29,25 @@ const optionTable: OptionTable = {
 const inputStates = { possible: 1, present: 2 };
 /** The size limit of a script, like Slurm's max_script_size. */
 const SCRIPT_BYTES_MAX = 4 * 1024 * 1024;
-/** Matches a #! line that has no carriage return. */
-const UNIX_SHEBANG = /^#![^\r\n]*(\n|$)/;
-/** Matches a line that is neither blank nor a comment. */
-const COMMAND_LINE = /^\s*[^#\s]/;
-/** Captures the arguments of a directive, which end at an unquoted #. */
-const DIRECTIVE = /^#SBATCH\b((?:"[^"]*"|'[^']*'|[^#])*)/;
 
 /** Runs sbatch and returns its exit status. With --wait, returns the job's exit status. */
 export async function sbatch(args: readonly string[]): Promise<number> {
   const commandLine = parseOptions('sbatch', optionTable, args);
   const script = await readScript(commandLine);
   const options = parseOptions('sbatch', optionTable, [
-    ...readDirectives(script.toString()),
+    ...readDirectiveOptions(script.toString()),
     ...readOptionsFromEnvironment(),
     ...args,
   ]);
 
-  if (!/^none$/i.test(options.get('mail-type') ?? 'none')) {
-    printLine(2, 'sbatch: warning: dsh does not send mail');
-  }
-  if (!options.has('input') && options.operands[0] !== '/dev/stdin' && hasUnreadInput()) {
-    printLine(2, 'sbatch: warning: the job ignores standard input; use --input=FILE or </dev/null');
-  }
+  checkForeignDirectives(script.toString(), options);
+  const hasInput =
+    !options.has('input') && options.operands[0] !== '/dev/stdin' && hasUnreadInput();
 
   const id = await submitSlurmJob(options, script.toString('latin1'));
+  warnOfIgnored('sbatch', optionTable, options);
+  if (hasInput) warn('the job ignores standard input; use --input=FILE or </dev/null');
+  if (/^0\D*$/.test(options.get('mem') ?? '')) warn('--mem=0 reserves a whole node');
   if (options.has('parsable')) printLine(1, String(id));
   else if (!options.has('quiet')) printLine(1, `Submitted batch job ${id}`);
   return options.has('wait') ? waitForJob(id) : 0;
@@ -62,10 +62,22 @@ async function readScript({ get, operands: [path] }: ParsedOptions): Promise<Buf
   if (path !== undefined && !existsSync(path)) throw new Error(`Unable to open file ${path}`);
   const script = path === undefined ? await buffer(process.stdin) : readFileSync(path);
   if (script.length > SCRIPT_BYTES_MAX) throw new Error('the script is larger than 4 MiB');
-  if (UNIX_SHEBANG.test(script.toString())) return script;
-  throw new Error(
-    'expected a script that begins with #! and has Unix line breaks; for a command, use --wrap',
-  );
+  const problem = findTextProblem(script.toString('latin1'));
+  if (problem) throw new Error(problem);
+  return script;
+}
+
+/** Refuses a script whose only requests are for another scheduler. Beside #SBATCH lines, these are a copy. */
+function checkForeignDirectives(script: string, options: ParsedOptions): void {
+  const kind = findForeignDirective(script);
+  if (!kind || options.has('ignore-pbs')) return;
+  const message = `dsh does not read ${kind} lines; write them as #SBATCH lines, or pass --ignore-pbs`;
+  if (listDirectives(script).length === 0) throw new Error(message);
+  warn(message);
+}
+
+function warn(message: string): void {
+  printLine(2, `sbatch: warning: ${message}`);
 }
 
 /** Asks the client, because Node.js cannot examine a pipe without consuming its data. */
@@ -77,17 +89,9 @@ function hasUnreadInput(): boolean {
   return status === inputStates.present || (status === inputStates.possible && !isParsed);
 }
 
-/** Returns the arguments of the #SBATCH directives that precede the script's first command. */
-function readDirectives(script: string): readonly string[] {
-  const lines = script.split('\n');
-  const end = lines.findIndex((line) => COMMAND_LINE.test(line));
-  return lines.slice(0, end < 0 ? undefined : end).flatMap((line) => {
-    const text = DIRECTIVE.exec(line)?.[1]?.trim();
-    if (!text) return [];
-    const split = splitArguments(text);
-    if (split.ok && parseOptions('sbatch', optionTable, split.value).operands.length === 0) {
-      return split.value;
-    }
+function readDirectiveOptions(script: string): string[] {
+  return listDirectives(script).flatMap(({ line, args }) => {
+    if (args && parseOptions('sbatch', optionTable, args).operands.length === 0) return args;
     throw new Error(`${line}: expected only options`);
   });
 }
@@ -97,21 +101,20 @@ function readDirectives(script: string): readonly string[] {
  * directives, but not the command line.
  */
 function readOptionsFromEnvironment(): readonly string[] {
-  const optionByVariable = {
-    JOB_NAME: 'job-name',
-    TIMELIMIT: 'time',
-    GRES: 'gres',
-    GPUS: 'gpus',
-    MEM_PER_NODE: 'mem',
-    OUTPUT: 'output',
-    ERROR: 'error',
-    EXPORT: 'export',
-    ARRAY_INX: 'array',
-  };
-  return Object.entries(optionByVariable).flatMap(([variable, option]) => {
-    const value = process.env[`SBATCH_${variable}`];
-    return value ? `--${option}=${value}` : [];
-  });
+  const names =
+    `job-name partition account qos gres gpus gpus-per-node gpus-per-task cpus-per-gpu gpu-bind
+    mem-per-cpu mem-per-gpu constraint input output error open-mode export signal`.split(/\s+/);
+  const flags = ['exclusive', 'requeue', 'no-requeue', 'wait', 'ignore-pbs', 'overcommit'];
+  const renamed = { time: 'TIMELIMIT', mem: 'MEM_PER_NODE', array: 'ARRAY_INX' };
+  const read = (name: string): string | undefined =>
+    process.env[`SBATCH_${name.toUpperCase().replaceAll('-', '_')}`];
+  const valued = [...names.map((name) => [name, name] as const), ...Object.entries(renamed)];
+  return [
+    ...valued.flatMap(([name, variable]) => (read(variable) ? `--${name}=${read(variable)}` : [])),
+    ...flags
+      .filter((name) => /^(?:yes|[1-9]\d*|)$/i.test(read(name) ?? '0'))
+      .map((name) => `--${name}`),
+  ];
 }
 
 /** Waits until the job has finished, and returns the highest exit status of its tasks. */

@@ -4,7 +4,7 @@ import { type JobTask, listTasks } from '../../core/detached/job.ts';
 import { describeRow, type JobFields, selectJobs } from '../job-listing.ts';
 import { callService } from '../job.ts';
 import { type OptionTable, type ParsedOptions, parseOptions } from '../options.ts';
-import { parseHosts } from '../value-formats.ts';
+import { parseHosts } from '../../core/cluster/host-list.ts';
 import { MIN_JOB_AGE_MS } from './squeue.ts';
 
 const optionTable: OptionTable = {

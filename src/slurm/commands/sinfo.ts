@@ -3,8 +3,7 @@ import { MEBIBYTE } from '../../core/gpus.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import { type Field, createRowFormatter } from '../output-format.ts';
 import { type OptionTable, type ParsedOptions, parseOptions } from '../options.ts';
-import { queryNodes } from '../resources.ts';
-import { parseHosts } from '../value-formats.ts';
+import { queryNodes, readHosts, toNodeNames } from '../nodes.ts';
 
 const optionTable: OptionTable = {
   supported: 'o|format= O|Format= h|noheader N|Node n|nodes= t|states=',
@@ -64,14 +63,14 @@ export async function sinfo(args: readonly string[]): Promise<readonly string[]>
 }
 
 async function selectNodes(options: ParsedOptions): Promise<readonly NodeStatus[]> {
-  const names = options.read('nodes', parseHosts, 'nodes such as a,b[1-3]');
   const states = options.list('states').map((state) => state.toLowerCase());
   const hasWantedState = (node: NodeStatus): boolean =>
     states.length === 0 || states.some((state) => slurmStateOf(node).startsWith(state));
 
   const nodes = await queryNodes();
+  const names = toNodeNames(readHosts(options, 'nodes'), nodes);
   return nodes
-    .filter(({ name }) => names?.includes(name) ?? true)
+    .filter(({ name }) => names.length === 0 || names.includes(name))
     .filter(hasWantedState)
     .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
 }

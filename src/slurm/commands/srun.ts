@@ -8,8 +8,9 @@ import { printLine } from '../../os/streams/print.ts';
 import { listProcessTree, readProcess } from '../../os/processes/process-tree.ts';
 import { joinAllocation } from '../allocation.ts';
 import { callService, findJobDirectory } from '../job.ts';
-import { type ParsedOptions, type OptionTable, parseOptions } from '../options.ts';
-import { commonOptions, parseResources } from '../resources.ts';
+import { type ParsedOptions, type OptionTable, parseOptions, warnOfIgnored } from '../options.ts';
+import { commonOptions } from '../job-options.ts';
+import { parseResources } from '../resources.ts';
 import { waitForExitStatus, forwardSignals, runStep } from '../step.ts';
 import { submitSlurmJob } from '../submission.ts';
 
@@ -28,18 +29,28 @@ export async function srun(args: readonly string[]): Promise<number> {
   const options = parseOptions('srun', optionTable, args);
   if (options.operands.length === 0) throw new Error('no command was given; try srun hostname');
   options.match('mpi', /^none$/, 'none; start MPI programs with mpirun');
+  warnOfIgnored('srun', optionTable, options);
   if (!process.env['SLURM_JOB_ID'] || !findJobDirectory()) {
     return runInAllocation(await allocate(options), args);
   }
 
-  const otherNodes = parseResources(options).only.filter((node) => node !== hostname());
-  if (otherNodes.length > 0) {
-    const { job } = await callService({ op: 'describe' });
-    if (otherNodes.some((node) => node !== job.tasks[0]!.node)) {
-      throw new Error(`--nodelist: this job has only ${hostname()}`);
-    }
-  }
+  await checkStepNodes(options);
   return runStep(options);
+}
+
+/** Throws unless --nodelist and --exclude allow the job's only node. */
+async function checkStepNodes(options: ParsedOptions): Promise<void> {
+  const { only, excluded } = parseResources(options);
+  const names = [hostname(), hostname().split('.')[0]];
+  if (excluded.length > 0 || only.some((node) => !names.includes(node))) {
+    names.push((await callService({ op: 'describe' })).job.tasks[0]!.node);
+  }
+  if (only.some((node) => !names.includes(node))) {
+    throw new Error(`--nodelist: this job has only ${hostname()}`);
+  }
+  if (excluded.some((node) => names.includes(node))) {
+    throw new Error(`--exclude: this job has only ${hostname()}`);
+  }
 }
 
 /** Implements the internal command that runs an allocation's step on its node. */

@@ -1,6 +1,7 @@
 /** Tests a temporary cluster inside a Slurm allocation, on nodes that cannot be reached by ssh. */
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { idleGpu, writeGpus } from '../../fixtures/scripted-gpus.ts';
 import { randomName } from '../../../src/os/random-name.ts';
 import { type CommandResult, runCommand } from '../../../tools/lab/run-command.ts';
 import { type NetnsLab, startNetnsLab } from '../../../tools/lab/netns.ts';
@@ -31,9 +32,13 @@ describe('inside a Slurm allocation', {
     // directory.
     const mountPrivateTmp = 'mount --make-rprivate / && mount -t tmpfs -o mode=1777 none /tmp';
     for (const node of nodes) await lab.runFrom(node, ['sh', '-c', mountPrivateTmp]);
-    configuration = await startSlurm(lab, nodes);
+    configuration = await startSlurm(lab, nodes, 4);
     mkdirSync(home);
     cpSync(await unpackSource('lua5.4', `${directory}/source`), `${home}/lua`, { recursive: true });
+    writeGpus(
+      `${home}/.local/bin`,
+      [0, 1, 2, 3].map((number) => idleGpu('h', number)),
+    );
     await runCommand(['chmod', '755', directory, `${directory}/lab`]);
     await runCommand(['tar', '-xf', await makeArchive(), '-C', home]);
     await runCommand(['chown', '-R', `${user}:`, home]);
@@ -83,6 +88,38 @@ describe('inside a Slurm allocation', {
         return stdout === '';
       });
     }
+  });
+
+  /** Returns what a batch job on h1 and h2 prints, after it has created its cluster. */
+  async function runJob(options: string, commands: string): Promise<string> {
+    const setup = `export HOME=${home} PATH=${home}/.local/bin:/usr/bin DSH_NODE_SYSTEM=1 SLURM_CONF=${configuration}`;
+    const ready =
+      'until [ $(dshctl status --json | grep -o \'"gpus":\' | wc -l) = $GPU_NODES ]; do sleep 0.2; done';
+    writeFileSync(
+      `${home}/job`,
+      `#!/bin/bash\n${setup}; dshctl up >log || cat log\n${commands.replace('READY', () => ready)}`,
+    );
+    await runAsUser('h1', `sbatch --wait -N2 -w h1,h2 ${options} -o printed job`);
+    return readFileSync(`${home}/printed`, 'utf8');
+  }
+
+  test.for(['--export=NONE', '--gpus=6', '-n4 -c2 --gpus-per-task=1 --mem-per-cpu=10'])(
+    'a job with %s reaches its nodes',
+    async (options) => {
+      expect(await runJob(options, 'dsh -H h2 hostname')).toBe('h2\n');
+    },
+  );
+
+  test("commands get only the job's own GPUs, whose numbers differ between nodes", async () => {
+    const hold = 'sbatch -J other -w h2 --gres=gpu:2 -o /dev/null --wrap "sleep 600"';
+    await runAsUser('h1', `${hold}; until [ "$(squeue -hn other -t R)" ]; do sleep 0.2; done`);
+    const printed = await runJob(
+      '--gres=gpu:1',
+      `GPU_NODES=2; READY
+      for options in '-H h1 --gpus 1' '-H h2' '-H h2 --gpus 1'; do dsh -q $options printenv CUDA_VISIBLE_DEVICES; done`,
+    );
+    await runAsUser('h1', 'scancel -n other; while [ "$(squeue -h)" ]; do sleep 0.2; done');
+    expect(printed).toBe('0\n2\n2\n');
   });
 
   test('examples/slurm-build.sh runs recipes on other nodes', async () => {

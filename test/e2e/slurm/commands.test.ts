@@ -90,6 +90,15 @@ describe('batch jobs', { tags: batchTags }, () => {
     expect(stderr).not.toMatch(/ESM|OpenSSL/);
   });
 
+  test('have their own TMPDIR, unless the user passes one', async ({ expect }) => {
+    const { stdout, stderr } = await sh(`unset TMPDIR; echo data >input; echo code >model
+      show='echo $TMPDIR >>seen; srun --export=NONE printenv TMPDIR >>seen'
+      sbatch -QW -w h2 -o o --wrap "cp model input \\$TMPDIR; $show; sbatch -QW -o o --wrap '$show'"
+      cat input; uniq -c seen | awk '{ print $1 }'; dsh -H h2 ls -d $(cat seen) 2>/dev/null
+      TMPDIR=$PWD srun -Q sh -c '[ $TMPDIR = $PWD ] && echo own'`);
+    expect(stdout, stderr).toBe('data\n2\n2\nown\n');
+  });
+
   test('give each task its own GPU', async ({ expect }) => {
     const { stdout } = await sh(
       `sbatch -QW -n2 --gpus-per-task=h200:1 -o o --wrap 'srun -l printenv CUDA_VISIBLE_DEVICES'; sort o`,

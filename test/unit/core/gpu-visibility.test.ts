@@ -78,3 +78,14 @@ test('AMD GPUs are hidden from both ROCR and HIP, unless the user has set either
   ]);
   expect(decide(gpus, { HIP_VISIBLE_DEVICES: '0' }).variables).toEqual([]);
 });
+
+test.each([
+  ["Slurm's numbers for another node", { CUDA_VISIBLE_DEVICES: '3', SLURM_JOB_GPUS: '3' }, '0,1'],
+  ['those of a constrained step', { CUDA_VISIBLE_DEVICES: '0', SLURM_GPUS_ON_NODE: '1' }, '0,1'],
+  ['no numbers', {}, '0,1'],
+  ["the user's own", { CUDA_VISIBLE_DEVICES: '1', SLURM_JOB_GPUS: '0,1' }, 'unchanged'],
+  ["dsh's own sbatch", { DSH_SLURM_JOB: '7' }, 'unchanged'],
+])("in a Slurm job, a command with %s sees only the job's GPUs", (_, variables, devices) => {
+  const environment = { SLURM_JOB_ID: '7', ...variables };
+  expect(findDevices(decide(toGpus('free free'), environment))).toBe(devices);
+});

@@ -45,6 +45,9 @@ describe('GPU classification', () => {
       'NVIDIA A100-SXM4-80GB, [Insufficient Permissions], [Insufficient Permissions], [N/A]',
       'unusable',
     ],
+    ['one that says so', 'NVIDIA H100 80GB HBM3, 81559, 59, [N/A], Enabled', 'unusable'],
+    ["Jetson's GPU", 'Orin (nvgpu), [N/A], [N/A], [N/A], [N/A]', 'free'],
+    ['a card without a utilization', 'GeForce GTX 780, 3020, 0, [Not Supported], [N/A]', 'free'],
     ['a GPU with unified memory', 'NVIDIA GB10, [N/A], [N/A], 0', 'free'],
     [
       'a GPU that needs a reset',

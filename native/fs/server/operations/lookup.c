@@ -76,7 +76,25 @@ static int lookup_media_directory(struct filesystem *fs, struct fuse_entry_out *
 	return 0;
 }
 
-int handle_mount_point_request(struct filesystem *fs, struct request *request, const char *name)
+/* Lists a synthetic directory, which shows only its links. */
+static void list_synthetic_links(struct filesystem *fs, struct request *request,
+                                 const struct fuse_read_in *in)
+{
+	const char *path = request->inode->mount_point->path;
+	const struct mount_point *cursor = NULL;
+	uint64_t position = 0;
+	for (const char *name;
+	     (name = next_mount_point_name(fs->server->mount_points, path, &cursor)) != NULL;) {
+		position += 1;
+		struct fuse_dirent entry = {.ino = UINT32_MAX, .off = position, .type = DT_LNK};
+		if (cursor->link_target != NULL && position > in->offset &&
+		    append_dirent(request, in, entry, name) == NULL)
+			return;
+	}
+}
+
+int handle_mount_point_request(struct filesystem *fs, struct request *request, const char *name,
+                               const struct fuse_read_in *read_in)
 {
 	struct fuse_attr_out *attributes = request->out;
 	const char *link_target = request->inode->mount_point->link_target;
@@ -106,9 +124,10 @@ int handle_mount_point_request(struct filesystem *fs, struct request *request, c
 	case FUSE_LISTXATTR:
 		return EOPNOTSUPP;
 	case FUSE_READ:
+		return 0;
 	case FUSE_READDIR:
 	case FUSE_READDIRPLUS:
-		/* A mount point is empty. */
+		list_synthetic_links(fs, request, read_in);
 		return 0;
 	default:
 		return EROFS;

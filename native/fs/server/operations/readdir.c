@@ -94,24 +94,16 @@ int do_readdir(struct filesystem *fs, struct request *request, const struct fuse
 	/* The kernel would keep the listing until the mtime differs, but tar and rsync restore that. */
 	if (directory->watch.id < 0)
 		record_cached_content(directory);
-	bool has_attributes = request->header->opcode == FUSE_READDIRPLUS;
-	size_t attributes_length = has_attributes ? sizeof(struct fuse_entry_out) : 0;
 	for (size_t index = snapshot_seek(listing, in->offset); index < listing->count; index += 1) {
 		const struct snapshot_entry *listed = &listing->entries[index];
 		const char *name = snapshot_name(listing, listed);
-		struct fuse_dirent header = {.ino = listed->inode_number,
-		                             .off = listed->cookie,
-		                             .namelen = (uint32_t)strlen(name),
-		                             .type = listed->type};
-		size_t length = attributes_length + FUSE_DIRENT_SIZE(&header);
-		if (length > in->size - request->out_length)
+		struct fuse_dirent entry = {
+			.ino = listed->inode_number, .off = listed->cookie, .type = listed->type};
+		void *written = append_dirent(request, in, entry, name);
+		if (written == NULL)
 			break;
-		uint8_t *at = memset((uint8_t *)request->out + request->out_length, 0, length);
-		memcpy(at + attributes_length, &header, FUSE_NAME_OFFSET);
-		memcpy(at + attributes_length + FUSE_NAME_OFFSET, name, header.namelen);
-		if (has_attributes)
-			write_entry_out(fs, directory, name, (void *)at);
-		request->out_length += length;
+		if (request->header->opcode == FUSE_READDIRPLUS)
+			write_entry_out(fs, directory, name, written);
 	}
 	return 0;
 }

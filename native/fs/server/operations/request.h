@@ -42,6 +42,12 @@ void send_response(struct server *server, const struct fuse_in_header *header, i
 /* Sets the length of the response body, and returns the zeroed buffer for it. */
 void *init_response(struct request *request, size_t length);
 /*
+ * Adds a name to the response to READDIR or READDIRPLUS. Returns NULL if it does not fit, and otherwise the start of
+ * the entry, which for READDIRPLUS is a zeroed fuse_entry_out.
+ */
+void *append_dirent(struct request *request, const struct fuse_read_in *in, struct fuse_dirent entry,
+                    const char *name);
+/*
  * Opens `directory`, and checks that the export policy allows `name` to be looked up or, with `is_change`, to be
  * modified. Returns 0 or an errno value.
  */

@@ -178,7 +178,7 @@ static int run_if_admitted(struct filesystem *fs, struct request *request, struc
 	if (fs->server->is_suspended && !is_always_served(fs, request->inode, in))
 		return EACCES;
 	return request->inode != NULL && request->inode->mount_point != NULL
-	               ? handle_mount_point_request(fs, request, in->name)
+	               ? handle_mount_point_request(fs, request, in->name, &in->read)
 	               : run_unless_fenced(fs, request, in);
 }
 

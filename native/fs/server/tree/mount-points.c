@@ -48,18 +48,21 @@ static void insert_mount_point(struct mount_points *mount_points, const char *pa
 	}
 }
 
-void add_mount_point(struct server *server, const char *path, bool is_directory)
+static void insert_ancestors(struct mount_points *mount_points, const char *path)
 {
 	char prefix[PATH_MAX];
-	pthread_mutex_lock(&server->lock);
-	for (const char *at = path; *at == '/';) {
-		at += 1 + strcspn(at + 1, "/");
-		bool is_ancestor = *at == '/';
-		snprintf(prefix, sizeof prefix, "%.*s", (int)(at - path), path);
-		insert_mount_point(server->mount_points, prefix,
-		                   is_ancestor || is_directory ? S_IFDIR | 0755 : S_IFREG | 0644, is_ancestor,
-		                   NULL);
+	for (const char *end = strchr(path + 1, '/'); end != NULL; end = strchr(end + 1, '/')) {
+		snprintf(prefix, sizeof prefix, "%.*s", (int)(end - path), path);
+		insert_mount_point(mount_points, prefix, S_IFDIR | 0755, true, NULL);
 	}
+}
+
+void add_mount_point(struct server *server, const char *path, bool is_directory)
+{
+	pthread_mutex_lock(&server->lock);
+	insert_ancestors(server->mount_points, path);
+	insert_mount_point(server->mount_points, path, is_directory ? S_IFDIR | 0755 : S_IFREG | 0644, false,
+	                   NULL);
 	queue_path_event(server->mounts, path, PATH_COVERED);
 	pthread_mutex_unlock(&server->lock);
 }
@@ -75,6 +78,7 @@ void add_watched_mount_point(struct server *server, const char *path)
 void add_synthetic_link(struct server *server, const char *path, const char *target)
 {
 	pthread_mutex_lock(&server->lock);
+	insert_ancestors(server->mount_points, path);
 	insert_mount_point(server->mount_points, path, S_IFLNK | 0777, false, target);
 	queue_path_event(server->mounts, path, PATH_COVERED);
 	pthread_mutex_unlock(&server->lock);

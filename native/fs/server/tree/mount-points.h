@@ -37,7 +37,7 @@ struct mount_points {
 void add_mount_point(struct server *server, const char *path, bool is_directory);
 /* Adds a mount point for a directory whose first use the journals must reflect. */
 void add_watched_mount_point(struct server *server, const char *path);
-/* Makes `path` appear as a symbolic link, unless it is synthetic already. Its directory must exist. */
+/* Makes `path` appear as a symbolic link, with any ancestors that it needs, unless it is synthetic already. */
 void add_synthetic_link(struct server *server, const char *path, const char *target);
 /* Adds the mount points for the paths that are always node-local, such as /proc. */
 void add_default_mount_points(struct server *server);

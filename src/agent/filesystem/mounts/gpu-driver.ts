@@ -6,8 +6,12 @@
 import { statSync } from 'node:fs';
 import { open, readFile, realpath } from 'node:fs/promises';
 import { machine } from 'node:os';
-import { basename, dirname } from 'node:path';
-import { driverDirectories, isDriverName } from '../../../core/gpu-driver-files.ts';
+import { basename, dirname, join } from 'node:path';
+import {
+  driverDirectories,
+  findManifestDirectory,
+  isDriverName,
+} from '../../../core/gpu-driver-files.ts';
 import { DRIVER_LINK_DIRECTORY } from '../../../core/names.ts';
 import type { ControlCommand } from '../../../core/wire/file-server.ts';
 import { ignoreInaccessible } from '../../../os/system-error.ts';
@@ -20,6 +24,7 @@ export type DriverFiles = ReadonlyMap<string, string>;
  */
 const DRIVER_FILES_MAX = 512;
 const LINKER_CACHE = '/etc/ld.so.cache';
+const VULKAN_LIBRARY = 'libGLX_nvidia.so.0';
 const ELF32_HEADER = '\x7fELF\x01';
 
 /** Returns the control commands that give a mount namespace the node's driver. */
@@ -41,8 +46,18 @@ export async function listDriverCommands(files: DriverFiles): Promise<ControlCom
   // The first link at a path wins, and the shortest name is the likeliest to outlast an upgrade.
   for (const name of [...files.keys()].toSorted()) {
     const paths = new Set(await findLocalCopies(name, directories));
-    const directory = name.startsWith('lib') ? libraryDirectory : programDirectory;
-    if (directory !== undefined) paths.add(`${directory}/${name}`);
+    const binaryDirectory = name.startsWith('lib') ? libraryDirectory : programDirectory;
+    const manifestDirectory = findManifestDirectory(name);
+    const directory = manifestDirectory
+      ? await resolveAncestor(manifestDirectory)
+      : binaryDirectory;
+    // A second copy of a manifest would make its loader list each GPU twice.
+    const isDuplicate = manifestDirectory !== undefined && paths.size > 0;
+    if (directory !== undefined && !isDuplicate) paths.add(`${directory}/${name}`);
+    if (name === VULKAN_LIBRARY && files.has(`nvidia_icd.${machine()}.json`)) {
+      // The manifest of an RPM package names this library by its absolute path.
+      paths.add(`${await resolveAncestor('/usr/lib64')}/${name}`);
+    }
     commands.push(`mount driver ${name} ${files.get(name)}`);
     for (const path of paths) commands.push(`link ${DRIVER_LINK_DIRECTORY}/${name} ${path}`);
   }
@@ -89,6 +104,12 @@ async function findLocalCopies(name: string, directories: readonly string[]): Pr
 async function resolveExisting(paths: readonly string[]): Promise<string[]> {
   const resolved = await Promise.all(paths.map((path) => realpath(path).catch(() => [])));
   return [...new Set(resolved.flat())].filter((path) => !path.includes('\n'));
+}
+
+/** Resolves the symbolic links in the part of a path that exists. */
+async function resolveAncestor(path: string): Promise<string> {
+  const [resolved] = await resolveExisting([path]);
+  return resolved ?? join(await resolveAncestor(dirname(path)), basename(path));
 }
 
 async function is32Bit(path: string): Promise<boolean> {

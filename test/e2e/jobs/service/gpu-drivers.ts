@@ -66,6 +66,29 @@ export default function defineTests(lab: ServiceLab): void {
     expect(await lab.check(`dsh -H h2 env -i python3 -c '${load}'`)).toBe('550');
   });
 
+  test("the loaders of EGL, Vulkan and OpenCL find the node's driver once", async () => {
+    const directories = '/{etc,usr/share}/{glvnd,vulkan,OpenCL}';
+    const asRoot = (host: string, script: string) =>
+      lab.check(`put() { mkdir -p \${1%/*}; echo $2 >$1; }; ${script}; ldconfig`, {
+        host,
+        user: 'root',
+      });
+    await asRoot(
+      'h1',
+      'put /usr/share/vulkan/icd.d/nvidia_icd.json old; put /etc/OpenCL/vendors/a.icd cpu',
+    );
+    await asRoot(
+      'h2',
+      `put /usr/share/glvnd/egl_vendor.d/10_nvidia.json egl; put /etc/vulkan/icd.d/nvidia_icd.json vulkan
+      put /etc/OpenCL/vendors/nvidia.icd opencl`,
+    );
+    const found = await lab.check(
+      `dsh -H h2 env -i bash -O nullglob -c 'echo $(cat ${directories}/{egl_vendor.d,icd.d,vendors}/*)'`,
+    );
+    await Promise.all(['h1', 'h2'].map((host) => asRoot(host, `rm -rf ${directories}`)));
+    expect(found).toBe('cpu opencl egl vulkan');
+  });
+
   test('dshctl doctor reports a GPU that only jobs see', async () => {
     const input = '#!/bin/sh\n[ -d /.dsh ] && echo 0, GPU-1';
     await lab.check('cat >/usr/bin/nvidia-smi; chmod 755 /usr/bin/nvidia-smi', {

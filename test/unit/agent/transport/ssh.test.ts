@@ -62,7 +62,7 @@ test('a node of a Slurm job is reached with srun, regardless of the remote shell
     destination: 'slurm:17@node4',
   };
   const argv = sshArgv(slurmTarget, 'serve');
-  expect(argv.slice(0, 3)).toEqual(['srun', '--jobid=17', '--nodelist=node4']);
+  expect(argv.slice(3, 6)).toEqual(['srun', '--jobid=17', '--nodelist=node4']);
   expect(argv.slice(-3)).toEqual(['sh', '-c', 'serve']);
 });
 

@@ -47,7 +47,7 @@ const invalid: [text: string, line: number, message: RegExp][] = [
   ['-oProxyCommand=x', 1, /node name '-oProxyCommand=x'/],
   ['a;b', 1, /node name 'a;b'/],
   ['\n\na\na', 4, /'a' is listed twice, first on line 3/],
-  ['a color=red', 1, /attribute 'color': expected one of address, ssh, cpus, speed, tags/],
+  ['a color=red', 1, /attribute 'color': expected one of address, ssh, hostname, cpus/],
   ['a constructor=1', 1, /attribute 'constructor'/],
   ['a cpus=many', 1, /cpus 'many': expected a number above 0/],
   ['a ssh=-oX', 1, /ssh '-oX': expected an ssh destination/],

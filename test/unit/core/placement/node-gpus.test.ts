@@ -68,3 +68,14 @@ test('a node samples its GPUs again as soon as their job has finished', () => {
   run(1);
   expect(needsSample(node)).toBe(false);
 });
+
+test.each(['g2', 'g3'])('it prefers %s if only that node has a free GPU', (free) => {
+  const { cluster, measure, run } = createGpuCluster([0, 1, 1]);
+  measure(new Set([`GPU-${free === 'g2' ? 'g3' : 'g2'}-0`]));
+  for (let round = 0; round < 8; round += 1) {
+    run(10_000);
+    expect(cluster.request('g1', 'place', { exclude: ['g1'], cpus: 0 })).toMatchObject({
+      node: free,
+    });
+  }
+});

@@ -48,7 +48,10 @@ describe('a node with complete procfs and cgroup files', () => {
     write('sys/fs/cgroup/job/cpu.max', '150000 100000\n');
     write('sys/fs/cgroup/job/memory.max', `${1024 * MIB}\n`);
     write('sys/fs/cgroup/job/memory.current', `${600 * MIB}\n`);
-    write('sys/fs/cgroup/job/memory.stat', `inactive_file ${100 * MIB}\n`);
+    write(
+      'sys/fs/cgroup/job/memory.stat',
+      `inactive_file ${30 * MIB}\nactive_file ${60 * MIB}\nslab_reclaimable ${10 * MIB}\n`,
+    );
   });
 
   test('reports the values in those files', () => {
