@@ -68,8 +68,9 @@ create_workspace() {
   esac
   printf '%s\0' "$data_home"
   find_workspace "${data_home:-$HOME/.local/share}/dsh-workspaces" "$@"
-  # XDG_DATA_HOME may have changed since this shell has started. src/sync/node/shell-pool.ts starts another.
-  [ -d "$storage" ] || [ -z "${is_reused-}" ] || fail 'a new workspace needs a new shell'
+  # XDG_DATA_HOME may have changed since this shell has started. src/sync/node/shell-pool.ts starts another, or the
+  # agent does.
+  [ -d "$storage" ] || [ -z "${is_reused-}${DSH_EARLIER_LOGIN-}" ] || fail 'a new workspace needs a new shell'
   [ -d "$storage" ] || (umask 077 && mkdir -p "$storage")
   lock_workspace "$storage"
   [ -L "$storage/origin" ] || ln -s "$origin" "$storage/origin"

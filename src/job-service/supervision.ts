@@ -1,5 +1,7 @@
 /** Follows running attempts through their supervisors' reports, and signals them. */
 import type { Writable } from 'node:stream';
+import { jobFiles } from '../clients/jobs/job-service-startup.ts';
+import { readLink } from '../os/read-files.ts';
 import {
   findTasks,
   formatTaskId,
@@ -91,7 +93,7 @@ function judgeResult(
   isLogIncomplete: boolean,
 ): AttemptResult {
   if (result.status !== 0 || !isLogIncomplete || batch) return result;
-  const message = `the job has succeeded, but some of its output did not fit on the disk of ${process.cwd()}`;
+  const message = `the job has succeeded, but some of its output did not fit on the disk of ${readLink(jobFiles.logs) ?? process.cwd()}`;
   return { ...result, status: exitStatuses.incoherent, message };
 }
 

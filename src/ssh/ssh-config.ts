@@ -68,10 +68,17 @@ export async function querySsh(
   ...flags: readonly string[]
 ): Promise<string | undefined> {
   if (!isSsh(shell, destination)) return undefined;
-  const [program = 'ssh', ...options] = shell;
-  // Without a command, ssh rejects ForkAfterAuthentication, and with one RemoteCommand.
-  const argv = [program, ...options, '-oRemoteCommand=none', ...flags, '--', destination, 'true'];
+  const argv = buildQueryArgv(shell, destination, flags);
   return await readProgramOutput(argv, { env, timeout: QUERY_TIMEOUT_MS });
+}
+
+/** Returns the argv for a flag such as -G. Without a command, ssh would reject ForkAfterAuthentication. */
+export function buildQueryArgv(
+  [program = 'ssh', ...options]: readonly string[],
+  destination: string,
+  flags: readonly string[],
+): string[] {
+  return [program, ...options, '-oRemoteCommand=none', ...flags, '--', destination, 'true'];
 }
 
 /** Returns the options that restore `sessionDefaults`. */

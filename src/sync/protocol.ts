@@ -109,3 +109,9 @@ export interface SyncLine {
   readonly environment: readonly string[];
   readonly message: SyncMessage;
 }
+
+/** Marks a shell on the node whose environment may be outdated. packaging/host/workspace.sh reads it. */
+export const EARLIER_LOGIN_VARIABLE = 'DSH_EARLIER_LOGIN';
+
+/** How such a shell refuses to create a workspace, because XDG_DATA_HOME may have changed. */
+export const NEEDS_NEW_SHELL = 'a new workspace needs a new shell';

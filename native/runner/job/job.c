@@ -13,6 +13,7 @@
 #include "descriptors.h"
 #include "command/supervisor-socket.h"
 #include "command/endpoints.h"
+#include "late-output.h"
 #include "lease.h"
 #include "process-tree.h"
 #include "started-frame.h"
@@ -57,6 +58,8 @@ static void close_streams(struct job *job)
 void job_close(struct job *job)
 {
 	close_streams(job);
+	for (int stream = 0; job->outcome.is_known && stream < STREAM_COUNT; stream += 1)
+		late_output_discard(&job->late_outputs[stream]);
 	output_order_close(job);
 	close_descriptor(&job->terminal);
 	job->is_finished = true;
@@ -146,8 +149,11 @@ static void set_outcome(struct job *job, uint8_t type, int value, struct link *l
 	job->outcome = (struct job_outcome){true, type, (uint8_t)value};
 	if (type != FRAME_LOST)
 		send_piped_input_offset(job, link);
-	for (int stream = 0; stream < STREAM_COUNT; stream += 1)
+	for (int stream = 0; stream < STREAM_COUNT; stream += 1) {
+		job->late_outputs[stream] =
+			job->has_reusable_supervisor ? -1 : late_output_retain(&job->outputs[stream]);
 		source_limit_to_buffered(&job->outputs[stream]);
+	}
 	inherited_streams_finish(job, link);
 	if (is_waiting_for_credit(job) && type != FRAME_LOST && job->loss_cause == NULL)
 		link_send(link, job->number, FRAME_EXIT_PENDING, payload,

@@ -82,6 +82,8 @@ struct job {
 	/* True if the command reads that file through the pipe. */
 	bool is_input_file_piped;
 	struct source outputs[STREAM_COUNT];
+	/* Once the outcome is known, the outputs that a daemon still holds (late-output.h), or -1. */
+	int late_outputs[STREAM_COUNT];
 	struct write_barrier write_barrier;
 	struct output_flush flush;
 	struct spooling spooling;

@@ -15,9 +15,10 @@ import type { FilesystemSharing } from '../filesystem/mounts/shared-filesystems.
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import { planInputFile } from '../filesystem/input-file.ts';
 import { checkCommandPaths, checkDescriptors } from '../filesystem/local-only.ts';
+import { MissingDirectoryError } from '../filesystem/mounts/node-directories.ts';
 import { accessHost, type HostAccess } from './host-trust.ts';
 import type { Invocation } from './invocation.ts';
-import { planNodeLogin, refreshNodeLogin } from './node-login.ts';
+import { planHelperLogin, planNodeLogin } from './node-login.ts';
 import { prepareSyncedFiles } from './synced-files.ts';
 
 /** A node that is ready to receive START. */
@@ -95,14 +96,23 @@ async function prepareWithoutMount(
   const { request, notifier } = invocation;
   const { channel } = access;
   const { node } = placement;
-  const refresh = request.files === 'sync' ? refreshNodeLogin(channel) : Promise.resolve();
-  const login = await refresh.then(() => planNodeLogin(node, channel, notifier)).catch(returnError);
-  if (login instanceof Error) return { kind: 'unreachable', reason: login.message };
-  const launchParameters = { ...planInputFile(request, () => false), ...login };
-  if (request.files !== 'sync') return { ...access, placement, files: { launchParameters } };
-
-  const files = await prepareSyncedFiles({ ...access, invocation, node }, launchParameters);
-  return 'reason' in files ? files : { ...access, placement, files };
+  const isHelper = request.environment['DSH_SHOW'] === 'internal';
+  const [login, files] = await Promise.all([
+    (isHelper ? planHelperLogin(node, channel) : planNodeLogin(node, channel, notifier)).catch(
+      returnError,
+    ),
+    request.files === 'sync'
+      ? prepareSyncedFiles({ ...access, invocation, node })
+      : ({ launchParameters: {} } as CommandFiles),
+  ]);
+  if ('reason' in files) return files;
+  if (login instanceof Error) {
+    files.release?.();
+    return { kind: 'unreachable', reason: login.message };
+  }
+  const input = planInputFile(request, () => false);
+  const launchParameters = { ...input, ...login, ...files.launchParameters };
+  return { ...access, placement, files: { ...files, launchParameters } };
 }
 
 /**
@@ -122,6 +132,9 @@ export async function prepareRemoteNode(
   const preparation = prepareFiles(invocation, { node: placement.node, channel, sharing });
   const files = await giveUpInOutage(channel, preparation).catch(returnError);
   if (files instanceof UnforwardableError) return { kind: 'unforwardable', reason: files.message };
+  if (files instanceof MissingDirectoryError) {
+    return { kind: 'files-unavailable', reason: files.message, isFinal: true };
+  }
   if (files instanceof Error) {
     const kind = channel.isConnected() ? 'files-unavailable' : 'unreachable';
     const isNotInstalled = files.cause instanceof ForwardingError && files.cause.isNotInstalled;

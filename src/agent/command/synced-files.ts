@@ -1,15 +1,12 @@
 /** Gives a command of `dsh --sync` its files, by running `src/sync` before and after it. */
+import { NEEDS_NEW_SHELL } from '../../sync/protocol.ts';
+import { awaitCurrentLogin } from './node-login.ts';
 import { withoutTaskSuffix } from '../../core/detached/job-id.ts';
 import type { StartFailure } from '../../core/command/command-state.ts';
 import { DELAY_NOTICE_MS } from '../../core/command/traffic.ts';
 import { relocate } from '../../project/copy/relocation.ts';
 import { isHostVariable, isSoftwareVariable } from '../../project/copy/variables.ts';
-import {
-  decodeCommandFields,
-  editCommandText,
-  type LaunchParameters,
-  readCommandText,
-} from '../../core/wire/command.ts';
+import { decodeCommandFields, editCommandText, readCommandText } from '../../core/wire/command.ts';
 import { readCommandContext } from '../../export-policy/command-grants.ts';
 import { readLocalMounts } from '../../os/mounts/local-mounts.ts';
 import type { PreparedWorkspace, Reporter, SyncOutcome, SyncRequest } from '../../sync/protocol.ts';
@@ -43,34 +40,28 @@ const WAIT_NOTICE_MS = 3000;
 /** The workspaces of the commands that are running. */
 const running = new Set<PreparedWorkspace>();
 
-/**
- * Copies the project to the node. Closing the returned files fetches the results.
- *
- * @param launchParameters Those of a command on the node's own filesystem.
- */
-export async function prepareSyncedFiles(
-  target: SyncTarget,
-  launchParameters: LaunchParameters,
-): Promise<CommandFiles | StartFailure> {
+/** Copies the project to the node. Closing the returned files fetches the results. */
+export async function prepareSyncedFiles(target: SyncTarget): Promise<CommandFiles | StartFailure> {
   const { request, reply } = target.invocation;
   const sync = { ...target, controller: new AbortController() };
   // Until the files exist, the command's state machine cannot release them.
   const abort = (): void => sync.controller.abort();
   if (request.clientSocket?.destroyed) abort();
   request.clientSocket?.once('close', abort);
-  const outcome = await enqueue(sync, {}, (message) => reply({ type: 'error', message }));
+  const upload = () => enqueue(sync, {}, (message) => reply({ type: 'error', message }));
+  let outcome = await upload();
+  while (outcome.kind === 'error' && outcome.message.endsWith(NEEDS_NEW_SHELL)) {
+    await awaitCurrentLogin(target.channel);
+    outcome = await upload();
+  }
   request.clientSocket?.off('close', abort);
-  if (outcome.kind === 'done') return createFiles(sync, outcome.value, launchParameters);
+  if (outcome.kind === 'done') return createFiles(sync, outcome.value);
 
   const kind = target.channel.isConnected() ? 'files-unavailable' : 'unreachable';
   return { kind, reason: outcome.message, isFinal: !outcome.isNodeSpecific };
 }
 
-function createFiles(
-  sync: Sync,
-  prepared: PreparedWorkspace,
-  launchParameters: LaunchParameters,
-): CommandFiles {
+function createFiles(sync: Sync, prepared: PreparedWorkspace): CommandFiles {
   const { directory, lockPath, recordDirectory, project } = prepared;
   const markIncomplete = (): Promise<void> => markUnfetched(recordDirectory, project.id, sync.node);
   let onFailure = (_message: string): void => {};
@@ -87,7 +78,6 @@ function createFiles(
   running.add(prepared);
   return {
     launchParameters: {
-      ...launchParameters,
       directory,
       storageLocks: [lockPath],
       spoolsOutput: true,

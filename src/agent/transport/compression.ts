@@ -6,6 +6,7 @@
  * to go by the daemon's estimate, since the kernel can only measure a connection that exists.
  */
 import { resolve } from 'node:path';
+import { buildQueryArgv } from '../../ssh/ssh-config.ts';
 import { FAST_RTT_MS } from '../../core/fast-link.ts';
 import { readProgramOutput } from '../../os/processes/child-process.ts';
 import { isSsh } from '../../ssh/remote-shell.ts';
@@ -77,11 +78,10 @@ async function hasFastConnection(pid: number): Promise<boolean> {
  */
 async function allowsCompression(target: SshTarget): Promise<boolean> {
   const { remoteShell, destination, environment } = target;
-  const [program = 'ssh', ...options] = remoteShell;
-  const includes = listConfigFiles(options).map((path) => `Include "${path}"\n`);
+  const includes = listConfigFiles(remoteShell.slice(1)).map((path) => `Include "${path}"\n`);
   // ssh cannot open /dev/stdin if that is a socket, as Node.js's pipes are.
   const script = 'printf %s "$0" | "$@"';
-  const ssh = [program, ...options, '-F', '/dev/stdin', '-G', '--', destination];
+  const ssh = buildQueryArgv(remoteShell, destination, ['-F', '/dev/stdin', '-G']);
   const argv = ['/bin/sh', '-c', script, `${includes.join('')}Compression yes\n`, ...ssh];
   const output = await readProgramOutput(argv, { env: environment, timeout: CONFIG_TIMEOUT_MS });
   return /^compression yes$/m.test(output ?? '');

@@ -5,6 +5,7 @@
  */
 import { type FSWatcher, watch } from 'node:fs';
 import { dirname } from 'node:path';
+import { buildQueryArgv } from '../../ssh/ssh-config.ts';
 import { runProcess } from '../../os/processes/child-process.ts';
 import { readText } from '../../os/read-files.ts';
 import { isSsh } from '../../ssh/remote-shell.ts';
@@ -37,8 +38,7 @@ export function createSshConfigCache(onChange: () => void): (target: SshTarget) 
   }
 
   async function query(key: string, target: SshTarget): Promise<string> {
-    const [program = 'ssh', ...options] = target.remoteShell;
-    const argv = [program, ...options, '-v', '-G', '--', target.destination];
+    const argv = buildQueryArgv(target.remoteShell, target.destination, ['-v', '-G']);
     const settings = { env: target.environment, timeout: QUERY_TIMEOUT_MS };
     const result = await runProcess(argv, settings).catch(() => undefined);
     // After a failure, the files may be on a dead mount, so they are not watched.

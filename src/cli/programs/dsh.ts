@@ -235,7 +235,7 @@ By default, \`localhost\` in a remote command is the local node, but the command
       '--node-dir <DIR>',
       `use the remote node's own DIR, such as /scratch
 
-By default, the command sees the local node's DIR. If the remote node lacks DIR, and DIR is below the working directory, dsh creates storage for it on that node, which lasts until \`dshctl clean\` names it. Any other missing DIR appears empty, with a notice. This option may be repeated, and applies in addition to the directories in \`DSH_NODE_DIRS\`.`,
+By default, the command sees the local node's DIR. If the remote node lacks DIR, and DIR is below the working directory, dsh creates storage for it on that node, which lasts until \`dshctl clean\` names it. Any other missing DIR is refused. This option may be repeated, and applies in addition to the directories in \`DSH_NODE_DIRS\`.`,
     )
     .option(
       '--node-system',
@@ -249,7 +249,7 @@ This applies to \`/usr\`, \`/etc\`, \`/opt\` and similar directories, and in a h
 
 A working directory in your home directory becomes the same relative path in the home directory on the node; any other keeps its path. The command does not start on a node that lacks the directory.
 
-The command starts from the environment of an interactive login on the node, which dsh reads once per connection, and for \`--sync\` also after a startup file has changed. Your own variables override it, except \`HOME\`, \`USER\`, \`LOGNAME\`, \`SHELL\`, \`PATH\`, \`LD_LIBRARY_PATH\`, \`TMPDIR\` and the four XDG home directories.`,
+The command starts from the environment of an interactive login on the node, which dsh reads for each command. Your own variables override it, except \`HOME\`, \`USER\`, \`LOGNAME\`, \`SHELL\`, \`PATH\`, \`LD_LIBRARY_PATH\`, \`TMPDIR\` and the four XDG home directories.`,
     )
     .addOption(
       new Option(

@@ -18,7 +18,7 @@ export function remoteProgramCommand(name: string, clusterId?: string, node = ''
   const operand = /^[\w.-]+$/.test(node) ? node : 'NODE';
   const advice =
     clusterId === STANDALONE_CLUSTER_ID
-      ? 'that host has lost dsh; dshctl fetch installs it again, and gets the results'
+      ? `${operand} has lost dsh; dshctl fetch ${operand}:JOB installs it again, and gets the results`
       : `${name} is not installed on that node: run dshctl up ${operand}`;
   return joinScript([
     ...selectCluster(clusterId),

@@ -35,7 +35,7 @@ function defineFetch(program: Command): void {
       "Copy the files that a job of dsh --detach=NODE has created or changed so far to dsh-results/JOB at the top of its project, and print that path with the number and size of the files, and with the job's state unless it has succeeded. Its directory .dsh gets the logs, and job.json. " +
         'Your own files never change. Jobs that are chained with --after share one directory. ' +
         'A later fetch updates the directory, unless it would overwrite a file that you have changed there. ' +
-        'The exit status is 1 after such a conflict, or if commits or a file other than a link cannot be fetched.',
+        'The exit status is 1 after such a conflict, or if commits, a file or a link cannot be fetched.',
     )
     .argument('<JOB...>', 'job name, or ID such as kepler:41')
     .option('--into <DIR>', 'use DIR instead of dsh-results, also in later fetches of the job')
@@ -59,7 +59,7 @@ function defineClean(program: Command): void {
     .summary('delete snapshots, the log of a job, a workspace, or storage')
     .description(
       'Delete the snapshots of finished jobs whose results all have an unchanged local copy, and erase their stored environments. Jobs that are chained with --after share a snapshot, which stays until all of them can be cleaned. ' +
-        'A finished job that was not handed over is deleted with its log, only if you name it. ' +
+        'A finished job that has no snapshot, or none anymore, is deleted with its log, only if you name it. ' +
         'The workspace of dsh --sync for a project DIR, or the storage of dsh --node-dir DIR, is deleted only if you name it as HOST:DIR, and no command is using it. Without arguments, their names are listed.',
     )
     .argument('[JOB...]', 'job name, ID such as kepler:41, or HOST:DIR (default: all snapshots)')

@@ -39,8 +39,8 @@ export async function selectOwnJobs(
 }
 
 /**
- * Returns the job that each word refers to. For
- * `NODE:NAME`, the result may still have the name, which that node then resolves.
+ * Returns the job that each word refers to. For a job that was
+ * submitted on another node itself, the result may still have the name, which that node then resolves.
  *
  * @throws If a word is neither an ID nor a name, is both, or is a name that is refused as ambiguous.
  */
@@ -102,6 +102,10 @@ async function selectJob(
   if (named.length > 0) return chooseJob(word, named, ifAmbiguous);
 
   const [, node, name = ''] = NODE_AND_NAME_PATTERN.exec(word) ?? [];
+  const handedOver = findNamedJobs(jobs, name).filter(
+    ({ source }) => source && source.node === node,
+  );
+  if (handedOver.length > 0) return chooseJob(name, handedOver, ifAmbiguous);
   if (node !== undefined && node === (await queryLocalNodeName())) {
     const own = findNamedJobs(jobs, name).filter(({ source }) => !source);
     if (own.length > 0) return chooseJob(name, own, ifAmbiguous, node);

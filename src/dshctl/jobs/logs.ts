@@ -70,12 +70,12 @@ async function printOrUseCopy(
   const copy = findFetchedLogs(id);
   if (!copy) return await print();
   const status = await print().catch(reportError);
-  // With --follow, any other status may be the job's own.
-  const hasFailed =
-    status === exitStatuses.notStarted || (status === dshctlStatuses.failure && !options.follow);
-  if (!hasFailed) return status;
-  printFetchedLogs(copy, options);
   const statuses = copy.tasks.map((task) => task.status);
+  // With --follow, any other status may be the job's own.
+  const lacksDsh = status === exitStatuses.notFound && !statuses.includes(status);
+  const isError = status === dshctlStatuses.failure && !options.follow;
+  if (status !== exitStatuses.notStarted && !lacksDsh && !isError) return status;
+  printFetchedLogs(copy, options);
   // The log of an unfinished task lacks its end.
   if (statuses.includes(undefined)) return status;
   return (options.follow ? statuses.find(Boolean) : undefined) ?? dshctlStatuses.success;

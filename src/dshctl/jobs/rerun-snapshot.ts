@@ -11,17 +11,25 @@ import { formatSuggestion } from '../../core/text/shell-command.ts';
 import { hasPart, readRecord, withRecord } from '../../handover/caller/records.ts';
 import { listRemoteTasks } from '../../handover/caller/report.ts';
 import { withSession } from '../../handover/caller/session.ts';
-import { describeEdit, updateSnapshot } from '../../handover/caller/update.ts';
+import { describeEdit, isPartlyUpdated, updateSnapshot } from '../../handover/caller/update.ts';
 import type { RemoteTask } from '../../handover/protocol.ts';
 import { findSnapshotName, toRecordId } from './record-ids.ts';
 
-/** Throws if a job would run other code than the project now has. */
-export async function checkCurrent(id: JobId, options: readonly string[]): Promise<void> {
+/** Throws if a job would run other code than the project now has, or with `frozen` than it had. */
+export async function checkCode(id: JobId, { failed = false, frozen = false }): Promise<void> {
   const firstId = await findSnapshot(id);
-  const edit = firstId && describeEdit(readRecord(firstId));
-  if (!edit) return;
+  if (!firstId) return;
+  const record = readRecord(firstId);
   const suggest = (option: string): string =>
-    formatSuggestion(['dshctl', 'rerun', ...options, option, formatJobId(id)]);
+    formatSuggestion(['dshctl', 'rerun', ...(failed ? ['--failed'] : []), option, formatJobId(id)]);
+  if (isPartlyUpdated(record)) {
+    throw new Error(
+      `job ${formatJobId(id)}: an update of its files was interrupted; to complete it, run: ${suggest('--update')}`,
+    );
+  }
+
+  const edit = frozen ? undefined : describeEdit(record);
+  if (!edit) return;
   throw new Error(
     `job ${formatJobId(id)}: ${edit}; for the current code, run: ${suggest('--update')}; for the old code, run: ${suggest('--frozen')}`,
   );

@@ -13,7 +13,7 @@ import {
 import { findOwnTasks, POLL_WAIT_MS } from './list.ts';
 import type { RemoteTask } from '../../handover/protocol.ts';
 import { TARGET_NODE_VARIABLE } from '../../core/names.ts';
-import { checkCurrent, updateJob } from './rerun-snapshot.ts';
+import { checkCode, updateJob } from './rerun-snapshot.ts';
 import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
 
 /** The options that select each kind of rerun for a given job. */
@@ -36,18 +36,18 @@ export async function rerun(
 ): Promise<number> {
   const partialChange = skipCanceled || jobs.length === 0 ? 'rerun-failed' : 'resume';
   const change = failed ? partialChange : 'rerun';
-  const ids = jobs.length > 0 ? jobs : await listFailedJobs();
+  const ids = (jobs.length > 0 ? jobs : await listFailedJobs()).toSorted(byDependency);
   const localNode = await findLocalNodeName(ids);
 
   const started: string[] = [];
   const updated = new Map<string, readonly RemoteTask[]>();
   // The machine that has forwarded this command has made the decision.
-  const checksCode = !update && !frozen && !process.env[TARGET_NODE_VARIABLE];
+  const checksCode = !update && !process.env[TARGET_NODE_VARIABLE];
   const restart = (id: JobId, how: RerunChange): Promise<string[]> =>
     id.node !== undefined && id.node !== localNode ? rerunRemote(id, how) : rerunLocal(id, how);
 
   async function rerunJob(id: JobId): Promise<void> {
-    if (checksCode) await checkCurrent(id, failed ? ['--failed'] : []);
+    if (checksCode) await checkCode(id, { failed, frozen });
     const dependents = update ? await updateJob(id, updated) : [];
     const own = await restart(id, change);
     started.push(...own);
@@ -82,10 +82,16 @@ async function listFailedJobs(): Promise<JobId[]> {
     .filter(({ tasks }) => tasks.some(({ state }) => state === 'failed'))
     .map(({ id, source }) => ({ node: source?.node, job: String(id) }));
   if (ids.length === 0) printDiagnostic('no detached job has failed in this directory');
-  // An unreachable node must not delay the local jobs.
-  // A job must be pending again before those that wait for it.
-  return ids.toSorted(
-    (a, b) => (a.node ?? '').localeCompare(b.node ?? '') || Number(a.job) - Number(b.job),
+  return ids;
+}
+
+/**
+ * Puts a job before those that may wait for it, because it must be pending again first. Local jobs come
+ * first, so that an unreachable node does not delay them.
+ */
+function byDependency(a: JobId, b: JobId): number {
+  return (
+    (a.node ?? '').localeCompare(b.node ?? '') || parseJobNumber(a.job) - parseJobNumber(b.job) || 0
   );
 }
 

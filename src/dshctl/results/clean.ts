@@ -1,12 +1,15 @@
 /** Implements `dshctl clean`, which is the only way in which a snapshot, a log or storage is deleted. */
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { printJson, printLines, reportError } from '../../cli/output.ts';
-import { formatJobId, isTaskId } from '../../core/detached/job-id.ts';
+import { formatJobId, isTaskId, type JobId } from '../../core/detached/job-id.ts';
+import { TARGET_NODE_VARIABLE } from '../../core/names.ts';
 import { cleanText } from '../../core/text/clean-text.ts';
 import { formatSeconds, formatSize } from '../../core/text/quantity.ts';
 import { formatTable, type TextColumn } from '../../core/text/text-table.ts';
-import { selectJobNames, selectRecordIds } from '../jobs/record-ids.ts';
+import { hasPart } from '../../handover/caller/records.ts';
+import { hasSnapshot, selectJobNames, selectRecordIds } from '../jobs/record-ids.ts';
 import { listLogs, openLog } from './job-log.ts';
+import { listRemoteLogs, openRemoteLog } from './remote-log.ts';
 import { listSnapshots, openSnapshots } from './snapshot.ts';
 import { isStorageName, listStorage, openStorage } from './storage.ts';
 import type { StoredItem } from './stored-item.ts';
@@ -71,14 +74,20 @@ async function resolveWords(
   const ids = await selectRecordIds(words.filter((each) => !storage.has(each)));
   const task = ids.find(isTaskId);
   if (task) throw new Error(`${formatJobId(task)} is a task; name its whole array`);
-  const { local = [], handedOver = [] } = Object.groupBy(ids, ({ node }) =>
-    node === undefined ? 'local' : 'handedOver',
-  );
+  const unique = new Map(ids.map((id) => [formatJobId(id), id])).values();
+  const { local = [], snapshot = [], remote = [] } = Object.groupBy(unique, classify);
   return [
-    ...new Set(local.map(formatJobId)).values().map(openLog),
-    ...openSnapshots(handedOver.map(formatJobId), force),
+    ...local.map(formatJobId).map(openLog),
+    ...openSnapshots(snapshot.map(formatJobId), force),
+    ...remote.map(openRemoteLog),
     ...storage.values().map((word) => openStorage(word, force)),
   ];
+}
+
+/** Returns what is left to delete of a job. The log of a handed-over one comes last. */
+function classify(id: JobId): 'local' | 'snapshot' | 'remote' {
+  if (id.node === undefined) return 'local';
+  return hasSnapshot(id) || hasPart(formatJobId(id), 'removed') ? 'snapshot' : 'remote';
 }
 
 /** Returns all items. A plain `dshctl clean` considers only the snapshots. */
@@ -87,9 +96,11 @@ async function listItems({
   dryRun,
   olderThan,
 }: CleanOptions): Promise<StoredItem[]> {
+  if (process.env[TARGET_NODE_VARIABLE]) return await listLogs(true);
   const snapshots = listSnapshots(force);
   if (!dryRun && olderThan === undefined) return snapshots;
-  return [...snapshots, ...listStorage(force), ...(await listLogs()), ...listProjectTrashes()];
+  const logs = [...(await listLogs()), ...(await listRemoteLogs())];
+  return [...snapshots, ...listStorage(force), ...logs, ...listProjectTrashes()];
 }
 
 /** Applies the options to one item. Returns undefined if it has been used too recently. */

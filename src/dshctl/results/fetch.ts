@@ -20,7 +20,12 @@ import {
   REPORT_DIRECTORY_NAME,
   saveReport,
 } from '../../handover/caller/report.ts';
-import { type JobResults, listResults, loadBase } from '../../handover/caller/results.ts';
+import {
+  findLostLink,
+  type JobResults,
+  listResults,
+  loadBase,
+} from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { describeError } from '../../os/system-error.ts';
 import { findRemoteChanges, serializeBase } from '../../project/files/base.ts';
@@ -105,9 +110,9 @@ async function fetchJob(
   const lacksCommits = commits !== undefined && !commits.isFetched;
   if (lacksCommits) printDiagnostic(commits.message);
   await saveReport(session, readRecord(id), tasks);
-  const hasSkipped = steps.some(
-    ({ action, entry }) => (action === 'skip' || action === 'refuse') && entry.kind !== 'link',
-  );
+  const hasSkipped =
+    findLostLink(results) !== undefined ||
+    steps.some(({ action }) => action === 'skip' || action === 'refuse');
   const isComplete = !lacksCommits && !hasSkipped && !(isFinal && hasDeferred(steps));
   return { ...summarize(readRecord(id), tasks), isComplete };
 }
@@ -252,7 +257,7 @@ function reportOmissions(
     if (step.action === 'skip') printDiagnostic(`skipped ${name}: ${step.reason}`);
     if (step.action !== 'refuse') continue;
     const advice =
-      step.reason === PROTECTED_REASON
+      step.reason === PROTECTED_REASON && !isWithin(name, REPORT_DIRECTORY_NAME)
         ? 'choose a new directory with --into'
         : `copy it from ${results.root}/${name} on the node`;
     printDiagnostic(`skipped ${name}: ${step.reason}; ${advice}`);

@@ -5,13 +5,18 @@ import { measureLog } from '../../clients/jobs/job-log.ts';
 import { explainNeed, listPrerequisites } from '../../core/detached/deletion.ts';
 import { isTaskFinished, type Job } from '../../core/detached/job.ts';
 import { isInSnapshot } from '../../core/text/snapshot-path.ts';
+import { findOwnTasks } from '../jobs/list.ts';
 import type { Inspection, Removal, StoredItem } from './stored-item.ts';
 
-/** Returns the jobs that have a log. One that runs in a snapshot keeps it for the fetch. */
-export async function listLogs(): Promise<StoredItem[]> {
+/**
+ * Returns the jobs that have a log. One that runs in a snapshot keeps it for the fetch.
+ *
+ * @param isForCaller Whether to list only the jobs that were handed over to this node.
+ */
+export async function listLogs(isForCaller = false): Promise<StoredItem[]> {
   const { jobs, inspect } = await loadJobs();
   return jobs
-    .filter(({ directory }) => !isInSnapshot(directory) || !existsSync(directory))
+    .filter(({ directory }) => (isInSnapshot(directory) ? !existsSync(directory) : !isForCaller))
     .map((job) => ({ id: String(job.id), inspection: inspect(job) }))
     .filter(({ inspection }) => inspection.bytes > 0)
     .map(({ id, inspection }) => ({ ...openLog(id), inspect: () => inspection }));
@@ -30,6 +35,8 @@ async function inspectLog(id: string): Promise<Inspection> {
 }
 
 async function removeLog(id: string): Promise<Removal> {
+  // Without a job store, every request succeeds.
+  await findOwnTasks(id);
   await callJobService({ op: 'delete', id });
   return { isDeleted: true, lines: [`deleted job ${id} and its log`] };
 }

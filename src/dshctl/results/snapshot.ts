@@ -17,7 +17,7 @@ import {
   withRecord,
 } from '../../handover/caller/records.ts';
 import { listRemoteTasks } from '../../handover/caller/report.ts';
-import { listResults, loadBase } from '../../handover/caller/results.ts';
+import { findLostLink, listResults, loadBase } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { findRemoteChanges } from '../../project/files/base.ts';
 import type { Entry } from '../../project/files/entry.ts';
@@ -120,8 +120,12 @@ async function describeLoss(
   session: HandoverSession,
   record: HandoverRecord,
 ): Promise<string | undefined> {
-  const { entries } = await listResults(session, record);
-  return describeMissingFiles(record, entries) ?? (await checkCommits(session, record))?.message;
+  const results = await listResults(session, record);
+  const link = findLostLink(results);
+  if (link) return `job ${record.id} has made the link ${link}, which cannot be fetched`;
+  return (
+    describeMissingFiles(record, results.entries) ?? (await checkCommits(session, record))?.message
+  );
 }
 
 function describeMissingFiles(

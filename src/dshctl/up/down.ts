@@ -40,7 +40,7 @@ export async function down(nodeNames: readonly string[], options: DownOptions): 
 
   const responses = await stopAll(cluster, members, leaving, options.force ?? false, shell);
   printLines(formatResponses(responses));
-  let hasSucceeded = !responses.some(hasFailed);
+  let hasSucceeded = !responses.some((each) => hasFailed(each) || each.isInOtherCluster);
 
   const text = removeNodes(cluster.text, nodeNames);
   if (nodeNames.length > 0 && findMembership(process.env)) {

@@ -23,6 +23,9 @@ export type SnapshotManifest = Infer<typeof manifestSchema>;
 /** A file of a snapshot, with its version on the node and its digest when the job was submitted. */
 export type SubmittedFile = SnapshotManifest['submitted'][number];
 
+/** The digest of a submitted file that an update has begun to replace or remove. It is no result. */
+export const UNSETTLED_DIGEST = 'unsettled';
+
 const manifestSchema = v.object({
   /** The local project, where it was last seen. */
   root: v.string(),

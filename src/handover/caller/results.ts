@@ -1,5 +1,7 @@
 /** Finds what a job has done to its snapshot. Nothing that the node reports is trusted. */
+import { basename, dirname } from 'node:path';
 import * as v from 'valibot';
+import { isDisposable, MARKER_NAMES } from '../../project/copy/disposable.ts';
 import {
   type Base,
   forgetNames,
@@ -15,7 +17,7 @@ import { isBytecode, listAllAncestors, listAncestors } from '../../project/files
 import type { Source } from '../../project/receive/receive.ts';
 import { receiveFiles } from '../../project/files/rsync.ts';
 import { readLocalDigest, settleDownloads } from '../../project/receive/target.ts';
-import type { HandoverRecord, SubmittedFile } from './record-format.ts';
+import { type HandoverRecord, type SubmittedFile, UNSETTLED_DIGEST } from './record-format.ts';
 import type { HandoverSession } from './session.ts';
 
 /** A job's results, and the way to fetch them. */
@@ -105,6 +107,7 @@ export function selectResults(
     const original = originals.get(name);
     // An unreadable directory has the same version as a readable one.
     if (!original || kind === 'other') return true;
+    if (original.digest === UNSETTLED_DIGEST) return false;
     return original.version !== version && original.digest !== digests.get(name);
   };
   const parents = listAllAncestors(entries.filter(isResult).map(({ name }) => name));
@@ -118,6 +121,13 @@ function listSkippedLinks(root: string, entries: readonly Entry[]): Map<string, 
     if (reason) reasons.set(entry.name, reason);
   }
   return reasons;
+}
+
+/** Returns a skipped link that is a result. Those of a virtualenv or a cache are not. */
+export function findLostLink({ entries, skippedLinks }: JobResults): string | undefined {
+  const markers = entries.filter(({ name }) => MARKER_NAMES.includes(basename(name)));
+  const marked = new Set(markers.map(({ name }) => dirname(name)));
+  return skippedLinks.keys().find((name) => !isDisposable(name, (each) => marked.has(each)));
 }
 
 /** Returns the submitted files that are gone. A listing omits bytecode, and unreadable directories' contents. */

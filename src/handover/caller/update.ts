@@ -23,7 +23,7 @@ import {
 import { checkCommits } from './commits.ts';
 import { queryLocations } from './locations.ts';
 import { listImportedRoots } from './provide-snapshot.ts';
-import type { HandoverRecord, SubmittedFile } from './record-format.ts';
+import { type HandoverRecord, type SubmittedFile, UNSETTLED_DIGEST } from './record-format.ts';
 import { writeRecord } from './records.ts';
 import { listLinkTargets, selectLinks } from './references.ts';
 import { listResults } from './results.ts';
@@ -51,6 +51,11 @@ interface Update extends UpdatePlan {
 const filesSchema = v.array(
   v.object({ name: v.string(), version: v.string(), digest: v.string() }),
 );
+
+/** Returns whether an update was interrupted, so that the snapshot has neither the old code nor the new. */
+export function isPartlyUpdated({ submitted }: HandoverRecord): boolean {
+  return submitted.some(({ digest }) => digest === UNSETTLED_DIGEST);
+}
 
 /** Describes how the submitted files have changed since, if they have. New files do not count. */
 export function describeEdit({ projectId, root, submitted }: HandoverRecord): string | undefined {
@@ -172,6 +177,7 @@ async function performUpdate(
   const environments = snapshot.environments.map((tree, at) => ({ ...copies[at]!, ...tree }));
   await uploadEnvironments(session, environments, snapshot, listImportedRoots(snapshot));
 
+  writeRecord({ ...record, submitted: unsettle(record.submitted, update) });
   const { submitted, commit } = await updateProject(session, record, update, environments);
   const paths = environments.map(({ path }) => path);
   const nodeMs = v.parse(v.number(), await session.call('finishUpdate', directory, paths));
@@ -185,6 +191,22 @@ async function performUpdate(
     environments: paths,
     updates: [...updates, { nodeMs, previousCommit: record.commit, names }],
   });
+}
+
+/** Marks the files that may have either version after an interruption, so that the next update renews them. */
+function unsettle(
+  submitted: readonly SubmittedFile[],
+  { uploads, removals }: Update,
+): SubmittedFile[] {
+  const directories = submitted.filter(({ digest }) => digest === DIRECTORY_DIGEST);
+  const names = new Set([
+    ...uploads.filter(({ kind }) => kind !== 'directory').map(({ name }) => name),
+    ...new Set(removals).difference(new Set(directories.map(({ name }) => name))),
+  ]);
+  return [
+    ...submitted.filter(({ name }) => !names.has(name)),
+    ...names.values().map((name) => ({ name, version: '', digest: UNSETTLED_DIGEST })),
+  ];
 }
 
 async function updateProject(

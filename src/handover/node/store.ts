@@ -150,8 +150,22 @@ function locateEnvironments(store: Store, job: string, names: readonly string[])
   return names.map((name) => {
     const path = `${store.path}/environments/${name}`;
     const staging = existsSync(path) ? path : `${job}/${name}`;
+    if (staging === path && process.getuid!() === 0) checkUnchanged(path);
     return { path, staging, basis: findLatest(store, 'environments', name.split('-')[0]!) };
   });
+}
+
+/** Throws if a job has changed an environment, which the modes do not keep root from doing. */
+function checkUnchanged(environment: string): void {
+  // An installer replaces files with writable ones, while dsh has made them all read-only.
+  const isEdited = ['-newermc', environment, '-newercc', environment];
+  const isChanged = ['(', '-perm', '/222', '-o', ...isEdited, ')'];
+  const args = [environment, '-name', '__pycache__', '-prune', '-o', '-type', 'f', ...isChanged];
+  const [changed] = runProcessSync(['find', ...args, '-print', '-quit']).stdout.split('\n');
+  if (!changed) return;
+  throw new Error(
+    `a job has changed ${changed} in its copy of your environment; install packages before submitting, and run dshctl clean for the jobs that use that copy`,
+  );
 }
 
 /** Returns the names of the environments that a snapshot uses. */

@@ -130,15 +130,14 @@ async function receiveInto(path: string, source: Source): Promise<readonly Insta
   return steps;
 }
 
-/** Reports each skipped entry, once for each version of it. Only one that holds data is a failure. */
+/** Reports each skipped entry, once for each version of it. Only a socket, pipe or device is no failure. */
 export function recordSkips({ record, report }: Comparison, steps: readonly InstallStep[]): void {
   for (const step of steps) {
     if (step.action !== 'skip') continue;
     const { entry } = step;
-    const { name, kind } = entry;
+    const { name } = entry;
     // The contents of a directory with such a name are not listed.
-    const holdsData =
-      isTooLong(name) || kind === 'file' || (entry.kind === 'other' && !entry.isSpecial);
+    const holdsData = isTooLong(name) || !(entry.kind === 'other' && entry.isSpecial);
     const label =
       name.length > NAME_CHARACTERS_MAX ? `${name.slice(0, NAME_CHARACTERS_MAX)}...` : name;
     report(holdsData ? 'failure' : 'notice', `skipped ${label}: ${step.reason}`);

@@ -63,6 +63,25 @@ END
     expect(stdout).toBe('1 1 1');
   });
 
+  test('have the current environment of a file that the profile reads', async () => {
+    await sudo('server', `cd ~anna; echo '. ~/env.sh' >>.profile; touch env.sh; chown anna env.sh`);
+    const { stdout, stderr } = await run(`for options in --sync --no-mount --sync; do
+        ssh server "echo export DATASET=$((++version)) >env.sh"; dsh $options -H server printenv DATASET
+      done
+      ssh server 'echo export XDG_DATA_HOME=/var/tmp/moved >env.sh'; cd $(mktemp -d); git init -q
+      dsh --sync -H server pwd | cut -d/ -f4; ssh server ': >env.sh'`);
+    expect(stdout, stderr).toBe('1 2 3 moved');
+  });
+
+  test("leave a daemon running that writes to its command's output", async () => {
+    const { stdout, stderr } = await run(`dshctl trust server >&2
+      echo 'touch started; until [ -e go ]; do sleep 0.1; done; seq 100000; seq 5 >&2; echo $? >done' >daemon
+      dsh -H server --sh 'setsid sh daemon & until [ -e started ]; do sleep 0.1; done' >log
+      touch go; until [ -s done ]; do sleep 0.1; done; cat log done
+      while ssh server pgrep -xu anna cat >/dev/null; do sleep 0.1; done`);
+    expect(stdout, stderr).toBe('0');
+  });
+
   test('outlast a cleaning of /tmp', async () => {
     const command =
       run(`dsh --sync -H server --sh 'touch ~/started; until rm ~/go; do sleep 0.1; done; echo saved >result'

@@ -96,13 +96,19 @@ describe('a missing --node-dir', { tags: bareHostsTags }, () => {
     expect(lines).toEqual([expect.stringContaining("hides the node's own directory"), 'x']);
   });
 
-  test('appears empty elsewhere, with a notice that DSH_NODE_DIRS does not get', async () => {
+  test('is refused elsewhere, and so is one of DSH_NODE_DIRS', async () => {
     const lines = await run(`mkdir ../q build; touch ../q/local build/local
-      on ../q ls ../q; on ../q ls ../q; on . ls; DSH_NODE_DIRS=$PWD/build dsh -H h2 ls build
+      on ../q --fallback=local ls ../q || echo $?; DSH_NODE_DIRS=$PWD/build dsh -H h2 ls build || echo $?
       ssh h2 'test ! -e ${ROOT} && mkdir -p q/own'; on ../q ls ../q`);
-    const notice = (name: string) =>
-      `dsh: h2: --node-dir /home/anna/${name} does not exist on the node, so it appears empty and read-only; create it there`;
-    expect(lines).toEqual([notice('q'), notice('q'), notice('p'), 'own']);
+    const refusal = (subject: string) =>
+      `dsh: h2: ${subject} does not exist on the node; create it there, or exclude the node with -x`;
+    expect(lines).toEqual([
+      refusal('--node-dir /home/anna/q'),
+      '125',
+      refusal('/home/anna/p/build, of DSH_NODE_DIRS,'),
+      '125',
+      'own',
+    ]);
   });
 
   test('is separate for each caller, and for nodes with the same home', async () => {

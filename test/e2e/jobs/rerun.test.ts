@@ -38,6 +38,35 @@ describe('a handed-over job', {
     );
   });
 
+  test('does not run a mixture after an interrupted update', async () => {
+    const stderr = await check(
+      String.raw`${PROJECT} echo v1 >a; echo v1 >z; start 'cat a z'; dshctl wait $job; echo v2 | tee a z >new
+      mkdir ../bin; printf '#!/bin/sh\n/usr/bin/rsync "$@"; kill -9 $PPID' >../bin/rsync; chmod +x ../bin/rsync
+      PATH=$PWD/../bin:$PATH dshctl rerun --update $job; rm -r new ../bin; echo v1 >a; echo v1 >z
+      dshctl rerun $job; label plainStatus echo $?; dshctl rerun --frozen $job; label frozenStatus echo $?
+      dshctl rerun --update $job >&2; dshctl wait $job; label log dshctl logs -n2 $job
+      label files on_node 'ls new 2>&-'`,
+      { plainStatus: '1', frozenStatus: '1', log: 'v1\nv1', files: '' },
+    );
+    expect(stderr).toContain('an update of its files was interrupted');
+  });
+
+  test('waits for the job before it, even if it is named first', () =>
+    check(
+      `${PROJECT} echo v1 >in; start 'sleep 1; cp in model' --name first
+      dshctl wait $(dsh -q --detach=h2 --name second --after $job cp model final); echo v2 >in
+      dshctl rerun --update h2:second h2:first >&2; dshctl wait second; dshctl fetch second >&2; label final cat $R/final`,
+      { final: 'v2' },
+    ));
+
+  test('keeps its log until it is cleaned a second time', () =>
+    check(
+      `${PROJECT} start 'echo printed'; dshctl wait $job; dshctl clean $job >&2; label kept dshctl logs $job
+      list() { dshctl clean --dry-run | awk "\\$2 == \\"$job\\" { print \\$1 }"; }
+      label listed list; dshctl clean $job >&2; label after list; dshctl clean $job; label againStatus echo $?`,
+      { kept: 'printed', listed: 'log', after: '', againStatus: '1' },
+    ));
+
   test('is listed, fetched and cleaned by a script', () =>
     check(
       `${PROJECT} start 'echo 1 >out'; dshctl wait $job; log=$(dsh -q --detach -H h1 echo 1); dshctl wait $log
@@ -114,6 +143,16 @@ describe('a handed-over job', {
     );
     expect(stderr).toContain('deleted the snapshot');
   });
+
+  test('is not complete without a link that it has made, except in a virtualenv', () =>
+    check(
+      `${PROJECT} start 'python3 -m venv --without-pip venv'; dshctl wait $job
+      dshctl fetch $job >&2; label venvStatus echo $?; dshctl clean $job >&2
+      start 'ln -s /etc/hostname model'; dshctl wait $job; dshctl fetch $job >&2; label fetchStatus echo $?
+      dshctl clean $job; label cleanStatus echo $?; dshctl clean --force $job >&2
+      dsh --sync -H h2 ln -s /etc/hostname model; label syncStatus echo $?`,
+      { venvStatus: '0', fetchStatus: '1', cleanStatus: '1', syncStatus: '122' },
+    ));
 
   test("is not complete until the project has the job's tag", () =>
     check(

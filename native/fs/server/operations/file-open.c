@@ -6,8 +6,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <unistd.h>
 
+#include "constants.generated.h"
 #include "locks.h"
 #include "lookup.h"
 #include "owner-changes.h"
@@ -20,6 +22,9 @@
 #include "server/coherence/program-changes.h"
 #include "server/coherence/remote-changes.h"
 #include "server/inodes/file-status.h"
+#include "server/protocol/control.generated.h"
+#include "server/runtime/output.h"
+#include "server/inodes/paths.h"
 #include "server/runtime/blocking-call.h"
 #include "server/state/failed-writes.h"
 #include "server/state/handles.h"
@@ -52,6 +57,28 @@ static void notify_if_substituted(const struct filesystem *fs, const struct requ
 		                       "copies and archives get a substitute for the owner or group of");
 }
 
+/*
+ * Returns ETXTBSY for a file that the node also knows in a program directory, through a hard link or a bind mount. It
+ * has another device number there, so cp would not notice that it is about to empty its own source.
+ */
+static int check_second_identity(const struct request *request, const struct inode *inode)
+{
+	char path[PATH_MAX], directory[32];
+	if (!inode->remote.is_on_system_mount || !inode_path(inode, path))
+		return 0;
+	for (const char *const *name = program_directories; *name != NULL; name += 1) {
+		snprintf(directory, sizeof directory, "/%s", *name);
+		if (path_below(path, directory) != NULL)
+			return 0;
+	}
+	if (request->command->is_running)
+		send_to_agent(0,
+		              EVENT_ADVICE " %u cannot overwrite %s, which is also in a program directory; "
+		                           "remove it first, or run the command locally",
+		              request->command->id, path);
+	return ETXTBSY;
+}
+
 int do_open(struct filesystem *fs, struct request *request, const struct fuse_open_in *in)
 {
 	struct inode *inode = request->inode;
@@ -62,6 +89,8 @@ int do_open(struct filesystem *fs, struct request *request, const struct fuse_op
 	int error = flags & O_TRUNC ? check_destruction(fs->server->failed_writes, request->command, inode)
 	            : is_read_only  ? find_lost_write(fs->server->failed_writes, request->command, inode)
 	                            : 0;
+	if (error == 0 && flags & O_TRUNC)
+		error = check_second_identity(request, inode);
 	int descriptor = error == 0 ? open_contents(fs, inode, flags) : -1;
 	if (descriptor < 0)
 		return error != 0 ? error : errno;

@@ -1,6 +1,7 @@
 /** Checks the directories of --node-dir, and creates missing ones: locally, or as storage on a node. */
 import { chmod, lstat, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
 import { cleanText } from '../../../core/text/clean-text.ts';
 import { buildHostScript } from '../../../installation/installation.ts';
 import {
@@ -41,18 +42,29 @@ interface Finding extends Candidate {
   readonly lock: string;
 }
 
+/** The error for a node-local directory that the node lacks. It would look empty. */
+export class MissingDirectoryError extends Error {}
+
+/** The directories of DSH_NODE_DIRS that each channel's node was found to have. */
+const presentPaths = new WeakMap<Channel, Set<string>>();
+
 const findingPattern = /^(present|untrusted|missing|created) (\/.*\/lock\.\w+)?$/gm;
 /** The setgid bit and all permissions, except that others may not write. */
 const INHERITED_MODE_BITS = 0o2775;
 
 /**
  * Returns `options` with the storage to mount. Takes a round trip if the command has --node-dir.
- * Rejects with the reason if storage cannot be created or used.
+ * Rejects with the reason if storage cannot be created or used, or if a directory is missing.
  */
 export async function addStorage(options: MountOptions, context: Context): Promise<MountOptions> {
   const { request, channel, sharing } = context;
   const paths = [...new Set(request.explicitNodeDirectories)];
-  if (paths.length === 0 || request.environment['DSH_SHOW'] === 'internal') return options;
+  if (request.environment['DSH_SHOW'] === 'internal') return options;
+  await checkInherited(
+    options.nodeDirectories.filter((path) => !paths.includes(path)),
+    context,
+  );
+  if (paths.length === 0) return options;
 
   const candidates = await Promise.all(paths.map((path) => toCandidate(path, sharing, options)));
   const findings = await findOnNode(channel, candidates);
@@ -97,6 +109,28 @@ export async function createLocalDirectories(
       notify(`cannot create --node-dir ${givenPath}: ${describeReason(error)}`);
     }
   }
+}
+
+/** Rejects if the node lacks a directory of DSH_NODE_DIRS. Only the first command takes a round trip. */
+async function checkInherited(
+  paths: readonly string[],
+  { channel, sharing }: Context,
+): Promise<void> {
+  const present = presentPaths.getOrInsertComputed(channel, () => new Set());
+  const candidates = paths
+    .filter((path) => !present.has(path) && !isShared(sharing, path) && !isInRunOrDevShm(path))
+    .map((path) => ({ givenPath: path, path, isMountable: false, mayCreate: false }));
+  if (candidates.length === 0) return;
+  for (const { path, state } of await findOnNode(channel, candidates)) {
+    if (state === 'missing') throw createMissingError(`${path}, of DSH_NODE_DIRS,`);
+    present.add(path);
+  }
+}
+
+function createMissingError(subject: string): Error {
+  return new MissingDirectoryError(
+    `${subject} does not exist on the node; create it there, or exclude the node with -x`,
+  );
 }
 
 async function toCandidate(
@@ -198,12 +232,6 @@ function reportStorage({ path, state, lock, isMountable }: Finding, context: Con
 function reportMissing(finding: Finding, { sharing, notify }: Context): void {
   const { givenPath, path, state, isMountable } = finding;
   if (state === 'present') return;
-  const problem = `--node-dir ${givenPath} does not exist on the node`;
-  if (isMountable) {
-    notify(`${problem}, so it appears empty and read-only; create it there`);
-  } else if (isShared(sharing, path)) {
-    notify(`--node-dir ${givenPath} has no effect, because the node shares that filesystem`);
-  } else {
-    notify(problem);
-  }
+  if (isMountable || !isShared(sharing, path)) throw createMissingError(`--node-dir ${givenPath}`);
+  notify(`--node-dir ${givenPath} has no effect, because the node shares that filesystem`);
 }

@@ -1,4 +1,5 @@
 /** Tests that `/etc`, `/var` and `/opt` are read-only, but otherwise like any other directory. */
+import { expect, test } from 'vitest';
 import type { Scenario, ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 
 /** Defines the tests. */
@@ -11,6 +12,17 @@ export default function testSystemDirectories(lab: ScenarioLab): void {
       { setup },
     );
   }
+
+  test.for([
+    ['a hard link', 'ln $programs/f alias/f'],
+    ['a bind mount', 'mount --bind $programs alias'],
+  ] as const)('cp does not empty a file of a program directory through %s', async ([, alias]) => {
+    const setup = `programs=$(mktemp -d -p /usr/local); chmod 755 $programs; echo data >$programs/f
+      ln -s $programs system; mkdir alias; chown -R $user: system/ alias; ${alias}`;
+    const output = await lab.runThroughDsh('$on cp system/f alias/f || cat system/f', { setup });
+    await lab.runAsRoot('h1', "findmnt -rno TARGET | sed -n '/alias$/p' | xargs -r umount -l");
+    expect(output).toMatch(/^data\n/);
+  });
 }
 
 const scenarios: readonly Scenario[] = [
