@@ -81,7 +81,6 @@ export function findManifestDirectory(name: string): string | undefined {
 
 /** Returns whether a file name belongs to the driver. Such a name has neither spaces nor slashes. */
 export function isDriverName(name: string): boolean {
-  if (programs.includes(name) || findManifestDirectory(name)) return true;
   const isLibrary = /^lib[\w-]{1,64}\.so[\d.]{0,32}$/.test(name);
-  return isLibrary && libraryPrefixes.some((prefix) => name.startsWith(prefix));
+  return driverPrefixes.some((prefix) => (isLibrary ? name.startsWith(prefix) : name === prefix));
 }

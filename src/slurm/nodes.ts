@@ -45,6 +45,6 @@ export function matchesModel(model: string, wanted: string): boolean {
   const words = wanted.toLowerCase().match(/[a-z\d]+/g) ?? [];
   // dshd omits this vendor's name. Its spaces are optional, as in `rtx4090`.
   return words.every((word) =>
-    new RegExp(`\\b${[...word].join('\\W?')}\\b`, 'i').test(`${model}, NVIDIA`),
+    new RegExp(`\\b${word.replaceAll(/\B/g, '\\W?')}\\b`, 'i').test(`${model}, NVIDIA`),
   );
 }

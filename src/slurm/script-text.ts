@@ -47,10 +47,12 @@ export function findForeignDirective(script: string): string | undefined {
  * @param bytes Its contents, with one character for each byte.
  */
 export function findTextProblem(bytes: string): string | undefined {
-  if (bytes.startsWith('\xef\xbb\xbf'))
+  if (bytes.startsWith('\xef\xbb\xbf')) {
     return 'the script has a byte order mark; run dos2unix on it';
-  if (!bytes.startsWith('#!'))
+  }
+  if (!bytes.startsWith('#!')) {
     return 'expected a script that begins with #!; for a command, use --wrap';
+  }
   if (/\r\n|^#[^\n]*\r/.test(bytes)) return 'the script has DOS line breaks; run dos2unix on it';
   return bytes.includes('\0') ? 'the script has a null byte; save it as UTF-8' : undefined;
 }

@@ -19,7 +19,7 @@ int late_output_retain(const struct source *output)
 	return is_pipe && has_writer(output->descriptor) ? duplicate_above_stderr(output->descriptor) : -1;
 }
 
-/* The daemon may outlive the runner and its login, so this process keeps nothing of theirs. */
+/* Executes cat, which keeps nothing of the runner or its login, because the daemon may outlive both. */
 _Noreturn static void exec_reader(int pipe_end)
 {
 	int retained[] = {STDIN_FILENO};

@@ -50,7 +50,7 @@ export async function accessHost(
     return await accessNamedHost(invocation, placement, target, open);
   } catch (error) {
     logIfBug(error);
-    return { kind: 'untrusted', reason: (error as Error).message, isFinal: true };
+    return { kind: 'refused', reason: (error as Error).message, isFinal: true };
   }
 }
 
@@ -118,7 +118,7 @@ function refuse(request: JobRequest, { destination, suggestion }: RunnerPlacemen
   const reason = isQuery(request)
     ? `not a node, and no job was handed over to it${hint}`
     : `not a trusted host${hint}, and this command would give it your files and localhost; if it is your own machine, run: ${trust}; otherwise ${suggestSync(request)}`;
-  return { kind: 'untrusted', reason, isFinal: true };
+  return { kind: 'refused', reason, isFinal: true };
 }
 
 function suggestSync(request: JobRequest): string {

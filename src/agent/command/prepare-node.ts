@@ -42,6 +42,8 @@ interface RemoteFailure extends StartFailure {
  */
 const localShell = ['sh', '-c', 'exec sh -c "$1"'];
 
+const NO_FILES: CommandFiles = { launchParameters: {} };
+
 /** Resolves when the node's runner could start the command, or with the reason why it cannot. */
 export async function prepareNode(
   invocation: Invocation,
@@ -101,9 +103,7 @@ async function prepareWithoutMount(
     (isHelper ? planHelperLogin(node, channel) : planNodeLogin(node, channel, notifier)).catch(
       returnError,
     ),
-    request.files === 'sync'
-      ? prepareSyncedFiles({ ...access, invocation, node })
-      : ({ launchParameters: {} } as CommandFiles),
+    request.files === 'sync' ? prepareSyncedFiles({ ...access, invocation, node }) : NO_FILES,
   ]);
   if ('reason' in files) return files;
   if (login instanceof Error) {
@@ -133,7 +133,7 @@ export async function prepareRemoteNode(
   const files = await giveUpInOutage(channel, preparation).catch(returnError);
   if (files instanceof UnforwardableError) return { kind: 'unforwardable', reason: files.message };
   if (files instanceof MissingDirectoryError) {
-    return { kind: 'files-unavailable', reason: files.message, isFinal: true };
+    return { kind: 'refused', reason: files.message, isFinal: true };
   }
   if (files instanceof Error) {
     const kind = channel.isConnected() ? 'files-unavailable' : 'unreachable';

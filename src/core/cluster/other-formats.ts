@@ -14,8 +14,9 @@ const formats = [
 /** Returns what to write instead of a line, or undefined if it is in none of these formats. */
 export function translateHostList([first = '', ...others]: readonly string[]): string | undefined {
   // The name of a node that says how to reach it may be anything.
-  if (first.includes(':') && others.some((each) => /^(?:ssh|address)=/.test(each)))
+  if (first.includes(':') && others.some((each) => /^(?:ssh|address)=/.test(each))) {
     return undefined;
+  }
   if (/^(?:\d+\/)?:$/.test(first)) return "write this host's name instead";
 
   const isLimit = (field: string): boolean => /^max[-_]slots=/.test(field);

@@ -106,9 +106,10 @@ export interface StartFailure {
    * - `unforwardable`: the node needs the caller's files, and their path rules out forwarding.
    * - `rejected`: another job has locked the CPUs, memory or GPUs without the daemon's knowledge, or
    *   the command arrived too late.
-   * - `untrusted`: the host may not have the caller's files. No fallback hides that mistake.
+   * - `refused`: the host may not have the caller's files, or lacks a directory of `--node-dir`. No
+   *   fallback hides that mistake.
    */
-  readonly kind: 'unreachable' | 'files-unavailable' | 'unforwardable' | 'rejected' | 'untrusted';
+  readonly kind: 'unreachable' | 'files-unavailable' | 'unforwardable' | 'rejected' | 'refused';
   readonly reason: string;
   /** Set if no other node may be tried, because the cause is on the caller's side. */
   readonly isFinal?: boolean;

@@ -29,7 +29,7 @@ const failureReasonsByKind = {
   rejected: 'no-node',
   'files-unavailable': 'no-directory',
   unforwardable: 'unforwardable',
-  untrusted: 'bad-request',
+  refused: 'bad-request',
 } as const;
 
 /** Releases the attempt's node, and places the command again if that is possible. */

@@ -6,7 +6,7 @@ import { listNames, readText } from '../../os/read-files.ts';
 
 /** A GPU that ROCm can use. */
 export interface AmdCard {
-  /** Its number in ROCR_VISIBLE_DEVICES. */
+  /** The card's number in ROCR_VISIBLE_DEVICES. */
   readonly index: number;
   /** The PCI address, such as 0000:62:00.0. */
   readonly address: string;
@@ -70,7 +70,7 @@ function formatAddress(node: Properties): string {
   return `${hex(node.get('domain') ?? 0, 4)}:${slot}`;
 }
 
-/** Only integrated graphics report a northbridge voltage. Their memory can have any size. */
+/** Recognizes integrated graphics by their northbridge voltage. Their memory can have any size. */
 function isIntegrated(device: string): boolean {
   return listNames(`${device}/hwmon`).some(
     (name) => readText(`${device}/hwmon/${name}/in1_label`)?.trim() === 'vddnb',

@@ -66,7 +66,7 @@ END
   test('have the current environment of a file that the profile reads', async () => {
     await sudo('server', `cd ~anna; echo '. ~/env.sh' >>.profile; touch env.sh; chown anna env.sh`);
     const { stdout, stderr } = await run(`for options in --sync --no-mount --sync; do
-        ssh server "echo export DATASET=$((++version)) >env.sh"; dsh $options -H server printenv DATASET
+        ssh server "echo export DATASET=$((++version)) >env.sh"; ([ $options = --sync ] || cd; dsh $options -H server printenv DATASET)
       done
       ssh server 'echo export XDG_DATA_HOME=/var/tmp/moved >env.sh'; cd $(mktemp -d); git init -q
       dsh --sync -H server pwd | cut -d/ -f4; ssh server ': >env.sh'`);

@@ -262,9 +262,7 @@ db.close()`;
       echo 'echo dsh-ready; echo __handover has crashed >&2; exit 1' >rsh; dshctl fetch $job
       echo 'exec ssh "$@"' >rsh`);
     expect(stderr.trim().split('\n')).toEqual([
-      expect.stringMatching(
-        /^dshctl: h2: its dsh is older than .*; run dshctl up -e 'bash \S+' h2$/,
-      ),
+      expect.stringMatching(/^dshctl: h2: its dsh is older .* dshctl up -e 'bash \S+' h2$/),
       expect.stringMatching(/^dshctl: h2: its dsh, 9\.9\.9, is newer .*; install that version on/),
       'dshctl: h2: __handover has crashed',
     ]);

@@ -5,7 +5,8 @@ import { expect, test } from 'vitest';
 import { quoteForShell, wrapForLoginShell } from '../../../src/core/text/shell-command.ts';
 import { condaPrefix } from '../../../tools/provision/conda-environments.mjs';
 
-const text = fc.string({ unit: fc.constantFrom(...`'"\\!$\n%\` ;#é07c(`), maxLength: 30 });
+const CHARACTERS = `'"\\!$\n%\` ;#é07c(`;
+const text = fc.string({ unit: fc.constantFrom(...CHARACTERS.split('')), maxLength: 30 });
 
 for (const [shell, tags] of [
   ['bash', []],
@@ -17,6 +18,6 @@ for (const [shell, tags] of [
       const command = `exec ${wrapForLoginShell(`printf %s ${quoteForShell(word)}`)}`;
       expect(spawnSync(shell, ['-c', command], { encoding: 'utf8' }).stdout).toBe(word);
     });
-    fc.assert(property, { numRuns: 40 });
+    return fc.assert(property, { numRuns: 40 });
   });
 }

@@ -57,14 +57,25 @@ static void notify_if_substituted(const struct filesystem *fs, const struct requ
 		                       "copies and archives get a substitute for the owner or group of");
 }
 
+/* Returns true if the node has seen a file in a program directory. Each bind mount has an inode of its own for it. */
+static bool is_on_any_system_mount(const struct filesystem *fs, const struct inode *inode)
+{
+	const struct inode *each = map_get(&fs->inodes->by_ino, inode->status.stx_ino);
+	while (each != NULL &&
+	       !(each->remote.is_on_system_mount && device_of(&each->status) == device_of(&inode->status)))
+		each = each->next_same_ino;
+	return each != NULL;
+}
+
 /*
  * Returns ETXTBSY for a file that the node also knows in a program directory, through a hard link or a bind mount. It
  * has another device number there, so cp would not notice that it is about to empty its own source.
  */
-static int check_second_identity(const struct request *request, const struct inode *inode)
+static int check_second_identity(const struct filesystem *fs, const struct request *request,
+                                 const struct inode *inode)
 {
 	char path[PATH_MAX], directory[32];
-	if (!inode->remote.is_on_system_mount || !inode_path(inode, path))
+	if (!is_on_any_system_mount(fs, inode) || !inode_path(inode, path))
 		return 0;
 	for (const char *const *name = program_directories; *name != NULL; name += 1) {
 		snprintf(directory, sizeof directory, "/%s", *name);
@@ -90,7 +101,7 @@ int do_open(struct filesystem *fs, struct request *request, const struct fuse_op
 	            : is_read_only  ? find_lost_write(fs->server->failed_writes, request->command, inode)
 	                            : 0;
 	if (error == 0 && flags & O_TRUNC)
-		error = check_second_identity(request, inode);
+		error = check_second_identity(fs, request, inode);
 	int descriptor = error == 0 ? open_contents(fs, inode, flags) : -1;
 	if (descriptor < 0)
 		return error != 0 ? error : errno;

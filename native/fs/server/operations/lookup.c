@@ -88,7 +88,7 @@ static void list_synthetic_links(struct filesystem *fs, struct request *request,
 		position += 1;
 		struct fuse_dirent entry = {.ino = UINT32_MAX, .off = position, .type = DT_LNK};
 		if (cursor->link_target != NULL && position > in->offset &&
-		    append_dirent(request, in, entry, name) == NULL)
+		    append_dirent(request, in, &entry, name) == NULL)
 			return;
 	}
 }

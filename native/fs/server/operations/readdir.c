@@ -99,7 +99,7 @@ int do_readdir(struct filesystem *fs, struct request *request, const struct fuse
 		const char *name = snapshot_name(listing, listed);
 		struct fuse_dirent entry = {
 			.ino = listed->inode_number, .off = listed->cookie, .type = listed->type};
-		void *written = append_dirent(request, in, entry, name);
+		void *written = append_dirent(request, in, &entry, name);
 		if (written == NULL)
 			break;
 		if (request->header->opcode == FUSE_READDIRPLUS)

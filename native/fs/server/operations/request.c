@@ -108,18 +108,18 @@ int offload_call(struct filesystem *fs, struct request *request, offload_functio
 	return SUSPENDED;
 }
 
-void *append_dirent(struct request *request, const struct fuse_read_in *in, struct fuse_dirent entry,
+void *append_dirent(struct request *request, const struct fuse_read_in *in, struct fuse_dirent *entry,
                     const char *name)
 {
 	size_t attributes_length =
 		request->header->opcode == FUSE_READDIRPLUS ? sizeof(struct fuse_entry_out) : 0;
-	entry.namelen = (uint32_t)strlen(name);
-	size_t length = attributes_length + FUSE_DIRENT_SIZE(&entry);
+	entry->namelen = (uint32_t)strlen(name);
+	size_t length = attributes_length + FUSE_DIRENT_SIZE(entry);
 	if (length > in->size - request->out_length)
 		return NULL;
 	uint8_t *at = memset((uint8_t *)request->out + request->out_length, 0, length);
-	memcpy(at + attributes_length, &entry, FUSE_NAME_OFFSET);
-	memcpy(at + attributes_length + FUSE_NAME_OFFSET, name, entry.namelen);
+	memcpy(at + attributes_length, entry, FUSE_NAME_OFFSET);
+	memcpy(at + attributes_length + FUSE_NAME_OFFSET, name, entry->namelen);
 	request->out_length += length;
 	return at;
 }

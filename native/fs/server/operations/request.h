@@ -45,7 +45,7 @@ void *init_response(struct request *request, size_t length);
  * Adds a name to the response to READDIR or READDIRPLUS. Returns NULL if it does not fit, and otherwise the start of
  * the entry, which for READDIRPLUS is a zeroed fuse_entry_out.
  */
-void *append_dirent(struct request *request, const struct fuse_read_in *in, struct fuse_dirent entry,
+void *append_dirent(struct request *request, const struct fuse_read_in *in, struct fuse_dirent *entry,
                     const char *name);
 /*
  * Opens `directory`, and checks that the export policy allows `name` to be looked up or, with `is_change`, to be
