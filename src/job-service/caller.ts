@@ -49,8 +49,8 @@ export function checkCaller(service: Service, caller: Caller): void {
  * its programs have been deleted, or because the jobs are from another sandbox.
  */
 export function exitIfUnableToStartJobs(service: Service, caller: Caller): void {
-  const jobs = service.store.listUnfinished();
-  const hasOnlyOtherSandboxJobs = jobs.length > 0 && !jobs.some(isFromThisSandbox);
+  const { isEmpty, unfinishedJobs } = service.store.schedule;
+  const hasOnlyOtherSandboxJobs = !isEmpty && !unfinishedJobs.some(isFromThisSandbox);
   if (hasOnlyOtherSandboxJobs && !isCompatible(caller)) commitAndExit(service);
 
   if (existsSync(findNativeProgram('dsh'))) return;

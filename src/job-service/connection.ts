@@ -22,7 +22,7 @@ import { logIfServiceBug } from './error-log.ts';
 import { followJob, listActiveCopies, pollNodes } from './follow.ts';
 import { upgradeEnvironments } from './launch.ts';
 import { queryJobs, waitForJobs } from './queries.ts';
-import { deleteJob, eraseEnvironments } from './retention.ts';
+import { deleteJobs, eraseEnvironments } from './retention.ts';
 import { type Service, waitForCycle } from './service-state.ts';
 import { submitJob } from './submit.ts';
 import { changeTasks } from './supervision.ts';
@@ -91,7 +91,6 @@ async function handleRequest(
     case 'list': {
       const freshSinceMs = request.pollWaitMs === undefined ? undefined : Date.now();
       if (freshSinceMs) await Promise.race([pollNodes(service), sleep(request.pollWaitMs)]);
-      await waitForCycle(service, client);
       return queryJobs(service, request, freshSinceMs);
     }
     case 'follow':
@@ -107,8 +106,7 @@ async function handleRequest(
       upgradeEnvironments(service, request);
       return undefined;
     case 'delete':
-      deleteJob(service.store, request.id);
-      return undefined;
+      return deleteJobs(service.store, request.ids);
     case 'wait':
       return waitForJobs(service, client, request);
     case 'acknowledge':

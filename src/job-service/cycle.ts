@@ -1,19 +1,12 @@
 /** The scheduling cycle: plans the queue, acts on the plan, commits, and publishes the result. */
-import { planSchedule } from '../core/detached/schedule.ts';
 import { updateDispatches } from './dispatch.ts';
 import { logIfServiceBug, runAndLogFailure } from './error-log.ts';
 import { publishJobs } from './publish.ts';
-import { sandbox } from './sandbox.ts';
 import type { Service } from './service-state.ts';
 import { sendDueSignals } from './supervision.ts';
 
-/**
- * The delay between cycles as a multiple of the planning time. A long queue takes longer to plan,
- * and some time must be left for requests.
- */
-const CYCLE_DELAY_FACTOR = 4;
-const PUBLISH_DELAY_FACTOR = 100;
-const CYCLE_DELAY_MS_MAX = 1000;
+/** The delay between publications as a multiple of their CPU time, which grows with the queue. */
+const PUBLISH_DELAY_FACTOR = 20;
 const PUBLISH_DELAY_MS_MIN = 250;
 
 /** Runs cycles on request. One cycle serves all requests since the previous one. */
@@ -21,7 +14,7 @@ export class CycleRunner {
   readonly #service: Service;
   readonly #onCycle: (hasWork: boolean) => void;
   #isDue = false;
-  #planningMs = 0;
+  #publishingMs = 0;
   #publishTimer: NodeJS.Timeout | undefined;
 
   /**
@@ -43,40 +36,32 @@ export class CycleRunner {
   request(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    if (this.#planningMs < 1) {
-      setImmediate(() => this.#run());
-    } else {
-      const delayMs = Math.min(CYCLE_DELAY_MS_MAX, CYCLE_DELAY_FACTOR * this.#planningMs);
-      setTimeout(() => this.#run(), delayMs);
-    }
+    setImmediate(() => this.#run());
   }
 
   #run(): void {
     const service = this.#service;
     this.#isDue = false;
 
-    const startMs = performance.now();
-    const jobs = service.store.listUnfinished();
-    service.schedule = planSchedule(jobs, service.store.find, Date.now(), sandbox);
-    this.#planningMs = performance.now() - startMs;
-
     runAndLogFailure(() => updateDispatches(service));
     commit(service);
     // A signal follows the commit, so that a crash cannot turn a canceled job into a failed one.
-    runAndLogFailure(() => sendDueSignals(service, jobs));
+    runAndLogFailure(() => sendDueSignals(service));
     for (const waiter of service.waiters) runAndLogFailure(waiter);
 
-    this.#onCycle(jobs.length > 0 || Boolean(service.commitError));
+    this.#onCycle(!service.store.schedule.isEmpty || Boolean(service.commitError));
     this.#publishLater();
   }
 
   #publishLater(): void {
     if (this.#publishTimer) return;
-    const delayMs = PUBLISH_DELAY_MS_MIN + PUBLISH_DELAY_FACTOR * this.#planningMs;
+    const delayMs = PUBLISH_DELAY_MS_MIN + PUBLISH_DELAY_FACTOR * this.#publishingMs;
     this.#publishTimer = setTimeout(() => {
+      const startMs = performance.now();
       void publishJobs(this.#service).finally(() => {
         this.#publishTimer = undefined;
       });
+      this.#publishingMs = performance.now() - startMs;
     }, delayMs);
   }
 }

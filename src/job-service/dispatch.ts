@@ -28,24 +28,30 @@ const ORPHAN_INTERVAL_MS = 60_000;
 
 const maintenance = createClusterMaintenance({});
 
-/** Acts on the latest schedule. */
+/** Plans the queue, and acts on the plan. */
 export function updateDispatches(service: Service): void {
-  const { schedule, dispatches } = service;
-  for (const { job, task } of schedule.unsatisfiable) {
-    giveUp(service, { job, task }, schedule.explain(job, task).text, job.ifUnsatisfiable);
-  }
+  const { dispatches } = service;
+  const planned = planCandidates(service);
+  service.diskProblem = planned.length > 0 ? findDiskProblem(service) : undefined;
 
-  const diskProblem = schedule.candidates.length > 0 ? findDiskProblem(service) : undefined;
-  if (diskProblem) {
-    service.schedule = { ...schedule, explain: () => ({ kind: 'error', text: diskProblem }) };
-  }
-
-  const candidates = schedule.candidates.filter(({ task }) => !diskProblem || task.supervisor);
+  const candidates = planned.filter(({ task }) => !service.diskProblem || task.supervisor);
   const wanted = new Set(candidates.map(({ task }) => task.number));
   for (const number of dispatches.keys()) {
     if (!wanted.has(number)) endDispatch(service, number);
   }
   for (const candidate of candidates) advance(service, candidate);
+}
+
+/** Returns the candidates, after ending the tasks that can never start, and those that wait for them. */
+function planCandidates(service: Service): readonly JobTask[] {
+  const { schedule } = service.store;
+  for (;;) {
+    const { candidates, unsatisfiable } = schedule.plan(Date.now());
+    if (unsatisfiable.length === 0) return candidates;
+    for (const each of unsatisfiable) {
+      giveUp(service, each, schedule.explain(each, Date.now()).text, each.job.ifUnsatisfiable);
+    }
+  }
 }
 
 function giveUp(

@@ -18,6 +18,9 @@ import type { Service } from './service-state.ts';
 const RETRY_DELAY_MS = 30_000;
 /** When each standalone host has failed to respond, unless it has responded since. */
 const failures = new Map<string, number>();
+/** A rerun of many jobs follows them one after the other, and they share their first poll. */
+const FIRST_POLL_DELAY_MS = 50;
+let firstPoll: NodeJS.Timeout | undefined;
 const POLL_LIMITS = { timeout: 30_000, maxBuffer: 64 * 2 ** 20 };
 
 /** Stores a job durably. It counts as pending until its node responds. */
@@ -29,9 +32,10 @@ export function followJob(service: Service, request: JobServiceRequest<'follow'>
   const daemonSocket = getVariable({ environment }, 'DSH_SOCKET');
   const copy = { ...job, name, daemonSocket, source, copiedMs: Date.now() };
   service.store.saveCopy(copy);
-  service.store.addSubmitters(copy, submitters);
+  service.store.addSubmitters([copy], submitters);
   failures.delete(getHostKey(copy));
-  void pollNodes(service);
+  clearTimeout(firstPoll);
+  firstPoll = setTimeout(() => void pollNodes(service), FIRST_POLL_DELAY_MS);
 }
 
 /** Returns the copies that may still change: those from `nodes`, or all. */

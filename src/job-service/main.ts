@@ -9,7 +9,6 @@ import { createServer, type Socket } from 'node:net';
 import { resolve } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { JOB_SERVICE_NAME } from '../core/names.ts';
-import { planSchedule } from '../core/detached/schedule.ts';
 import { orUndefined } from '../core/result.ts';
 import { parseDurationMs } from '../core/text/quantity.ts';
 import { JOB_FRAME_SOCKET } from '../core/wire/job-frames.ts';
@@ -27,6 +26,7 @@ import { listActiveCopies, pollNodes } from './follow.ts';
 import { serveFrames } from './frame-connection.ts';
 import { getDaemon } from './publish.ts';
 import { removeExpired } from './retention.ts';
+import { sandbox } from './sandbox.ts';
 import type { Service } from './service-state.ts';
 import { JobStore } from './store.ts';
 import { checkProcesses } from './supervision.ts';
@@ -49,10 +49,9 @@ function openService(): Service {
   try {
     moveStoreToVolume();
     // SQLite puts its other files beside the target of a link.
-    const store = new JobStore(resolve(readLink(jobFiles.database) ?? jobFiles.database));
+    const store = new JobStore(resolve(readLink(jobFiles.database) ?? jobFiles.database), sandbox);
     return {
       store,
-      schedule: planSchedule([], store.find, 0),
       dispatches: new Map(),
       channels: new Map(),
       daemons: new Map(),

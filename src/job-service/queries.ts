@@ -6,6 +6,8 @@ import {
   type Job,
   type JobTask,
   listTasks,
+  type PendingReason,
+  sortByNumber,
   type Task,
 } from '../core/detached/job.ts';
 import type { JobServiceRequest } from '../core/wire/job-service.ts';
@@ -21,7 +23,7 @@ type Query = Omit<JobServiceRequest<'list'>, 'op'>;
 export function queryJobs(service: Service, query: Query, freshSinceMs = 0): Job[] {
   const selected = selectByQuery(service, query, freshSinceMs > 0);
   const jobs = new Map<Job, Job>();
-  for (const { job, task } of selected.toSorted((a, b) => a.task.number - b.task.number)) {
+  for (const { job, task } of sortByNumber(selected)) {
     // A listing may go to a remote node, which must not get the local environment.
     const source = job.source && { ...job.source, environment: [] };
     if (!jobs.has(job)) jobs.set(job, { ...job, source, tasks: [], progress: countTasks(job) });
@@ -55,7 +57,12 @@ function annotate(service: Service, { job, task }: JobTask, freshSinceMs: number
   if (job.source || task.state !== 'pending') return task;
 
   const dispatch = service.dispatches.get(task.number);
-  if (!dispatch) return { ...task, pendingReason: service.schedule.explain(job, task) };
+  if (!dispatch) {
+    const pendingReason: PendingReason = service.diskProblem
+      ? { kind: 'error', text: service.diskProblem }
+      : service.store.schedule.explain({ job, task }, Date.now());
+    return { ...task, pendingReason };
+  }
   const kind = dispatch.state === 'refused' ? 'error' : 'resources';
   return { ...task, pendingReason: { kind, text: dispatch.reason } };
 }
@@ -93,11 +100,11 @@ export async function waitForJobs(
 ): Promise<Job[]> {
   const isWaiting = ({ task }: JobTask): boolean =>
     until === 'started' ? task.state === 'pending' : !isTaskFinished(task);
-  // Most cycles then check one task instead of thousands.
+  // Most cycles then check one task instead of thousands. The newest is the last to start.
   let last: JobTask | undefined;
   await waitForCycle(service, client, () => {
     if (last && selectTasks(service, [String(last.task.number)]).some(isWaiting)) return false;
-    last = selectTasks(service, ids).findLast(isWaiting);
+    last = sortByNumber(selectTasks(service, ids)).findLast(isWaiting);
     return last === undefined;
   });
   return queryJobs(service, { ids });

@@ -40,19 +40,22 @@ export function removeExpired(store: JobStore, nowMs: number): void {
   store.eraseDeleted();
 }
 
-/**
- * Deletes a job and its logs at the user's request.
- *
- * @throws If it does not exist, or is still needed.
- */
-export function deleteJob(store: JobStore, id: string): void {
-  const job = store.find(Number(id));
-  if (!job) throw new Error(`you have no detached job ${id}`);
-  if (job.id !== Number(id)) throw new Error(`job ${id} is a task of the array ${job.id}`);
-  const need = explainNeed(job, listPrerequisites(store.listUnfinished(), store.find));
-  if (need) throw new Error(need);
-  removeJobs(store, [job]);
+/** Deletes jobs and their logs at the user's request. Returns for each ID why it was refused, or null. */
+export function deleteJobs(store: JobStore, ids: readonly string[]): (string | null)[] {
+  const prerequisites = listPrerequisites(store.listUnfinished(), store.find);
+  const refusals = ids.map((id) => {
+    const job = store.find(Number(id));
+    if (!job) return `you have no detached job ${id}`;
+    if (job.id !== Number(id)) return `job ${id} is a task of the array ${job.id}`;
+    return explainNeed(job, prerequisites) ?? null;
+  });
+  const deleted = ids.filter((_, at) => refusals[at] === null);
+  removeJobs(
+    store,
+    deleted.map((id) => store.find(Number(id))!),
+  );
   store.eraseDeleted();
+  return refusals;
 }
 
 /** Deletes jobs and their logs. */

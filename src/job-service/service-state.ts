@@ -1,7 +1,6 @@
 /** The state that the parts of the job service share. Only `store` outlives the process. */
 import type { Writable } from 'node:stream';
 import type { Task } from '../core/detached/job.ts';
-import type { Schedule } from '../core/detached/schedule.ts';
 import type { DaemonLink } from '../clients/daemon/control-client.ts';
 import type { ReconnectingLink } from '../clients/daemon/reconnecting-link.ts';
 import type { JobStore } from './store.ts';
@@ -9,8 +8,6 @@ import type { JobStore } from './store.ts';
 /** A running job service. */
 export interface Service {
   readonly store: JobStore;
-  /** The plan of the latest cycle. */
-  schedule: Schedule;
   /** The dispatches in progress, by task number. */
   readonly dispatches: Map<number, Dispatch>;
   /** The channels to running batch jobs, by task number. */
@@ -21,6 +18,8 @@ export interface Service {
   readonly waiters: Set<() => void>;
   /** Why the latest commit has failed, if it has. */
   commitError?: string | undefined;
+  /** Why the latest cycle has started no task, if the disk is the reason. */
+  diskProblem?: string | undefined;
   /** The ssh credentials of the latest client that had any. */
   credentials: readonly string[];
   /** The delay before a task's first retry. */

@@ -4,7 +4,15 @@
  */
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import { dirname } from 'node:path';
-import { formatId, isTaskFinished, type Job, type Task } from '../core/detached/job.ts';
+import {
+  formatId,
+  getTask,
+  isTaskFinished,
+  type Job,
+  listTasks,
+  type Task,
+} from '../core/detached/job.ts';
+import { Schedule } from '../core/detached/schedule.ts';
 import type { JobServiceRequest, Launch } from '../core/wire/job-service.ts';
 import { listNumericNames } from '../os/read-files.ts';
 import {
@@ -20,24 +28,26 @@ import {
 export class JobStore {
   /** The jobs that were handed over to other nodes, by `formatId`. */
   readonly copies: Map<string, Job>;
+  /** The unfinished tasks. It learns of every change. */
+  readonly schedule: Schedule;
   readonly #path: string;
   readonly #database: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
   readonly #cache = new Map<number, Job>();
-  /**
-   * The unfinished jobs, and possibly some that have finished since the last call of
-   * `listUnfinished`.
-   */
-  readonly #unfinished: Set<Job>;
   /** The job of each task whose change is not committed, by task number. */
   readonly #dirty = new Map<number, Job>();
 
-  constructor(path: string) {
+  /**
+   * Opens or creates the store.
+   *
+   * @param sandbox The sandbox in which tasks would start, as in `Job`.
+   */
+  constructor(path: string, sandbox?: string) {
     this.#path = path;
     this.#database = openJobDatabase(path);
-    this.#unfinished = new Set(
-      this.#selectJobs('SELECT DISTINCT job FROM tasks WHERE finished_ms IS NULL'),
-    );
+    this.schedule = new Schedule(this.find, sandbox);
+    const jobs = this.#selectJobs('SELECT DISTINCT job FROM tasks WHERE finished_ms IS NULL');
+    for (const each of listTasks(jobs)) this.schedule.noteChange(each);
     const copies = this.#select<string>('SELECT record FROM copies').map((row) => JSON.parse(row));
     this.copies = new Map(copies.map((job) => [formatId(job), job]));
   }
@@ -65,10 +75,7 @@ export class JobStore {
 
   /** Returns the jobs that have an unfinished task, oldest first. */
   listUnfinished(): Job[] {
-    for (const job of this.#unfinished) {
-      if (job.tasks.every(isTaskFinished)) this.#unfinished.delete(job);
-    }
-    return [...this.#unfinished].toSorted((a, b) => a.id - b.id);
+    return [...this.schedule.unfinishedJobs].toSorted((a, b) => a.id - b.id);
   }
 
   /** Returns the jobs of the last `limit` tasks that have finished since a time. May return more. */
@@ -121,23 +128,21 @@ export class JobStore {
       this.#insertSubmitters(job, submitters);
     });
     this.#cache.set(job.id, job);
-    this.#unfinished.add(job);
+    for (const task of tasks) this.schedule.noteChange({ job, task });
   }
 
   /** Replaces the task that has the same number. */
   update(job: Job, task: Task): void {
     job.tasks[task.number - job.tasks[0]!.number] = task;
     this.#dirty.set(task.number, job);
-    this.#unfinished.add(job);
+    this.schedule.noteChange({ job, task });
   }
 
   /** Stores all updates durably. If it throws, the next call tries again. */
   commit(): void {
     if (this.#dirty.size === 0) return;
     transact(this.#database, () => {
-      for (const [number, job] of this.#dirty) {
-        this.#write(job, job.tasks[number - job.tasks[0]!.number]!);
-      }
+      for (const [number, job] of this.#dirty) this.#write(job, getTask(job, number));
     });
     this.#dirty.clear();
   }
@@ -152,10 +157,8 @@ export class JobStore {
         this.#deleteSubmitters(job);
       }
     });
-    for (const job of jobs) {
-      this.#cache.delete(job.id);
-      this.#unfinished.delete(job);
-    }
+    for (const job of jobs) this.#cache.delete(job.id);
+    for (const each of listTasks(jobs)) this.schedule.noteChange(each, true);
   }
 
   /** Adds or replaces the copy of another node's job durably, or throws. */
@@ -171,11 +174,14 @@ export class JobStore {
     this.#deleteSubmitters(job);
   }
 
-  /** Records that a job or a copy is about to run, so that none of its submitters knows its outcome. */
-  addSubmitters(job: Job, submitters: readonly string[] = []): void {
+  /** Records that jobs or copies are about to run, so that none of their submitters knows the outcome. */
+  addSubmitters(jobs: Iterable<Job>, submitters: readonly string[] = []): void {
+    const reset = this.#prepare('UPDATE submitters SET has_acknowledged = 0 WHERE job = ?');
     transact(this.#database, () => {
-      this.#prepare('UPDATE submitters SET has_acknowledged = 0 WHERE job = ?').run(formatId(job));
-      this.#insertSubmitters(job, submitters);
+      for (const job of jobs) {
+        reset.run(formatId(job));
+        this.#insertSubmitters(job, submitters);
+      }
     });
   }
 

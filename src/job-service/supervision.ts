@@ -150,7 +150,7 @@ export function checkProcesses(service: Service): void {
     service.store.update(job, applyChange({ job, task: job.tasks[0]! }, 'cancel', Date.now())!);
   }
 
-  for (const { job, task } of listSupervised(jobs)) {
+  for (const { job, task } of service.store.schedule.listSupervised()) {
     if (hasLiveProcess(task)) continue;
     finish(service, { job, task }, describeUnknown(service, { job, task }));
   }
@@ -176,20 +176,10 @@ function hasLiveProcess({ supervisor, client }: Task): boolean {
   return isAlive(supervisor) || (client !== undefined && isAlive(client));
 }
 
-function listSupervised(jobs: readonly Job[]): JobTask[] {
-  const found: JobTask[] = [];
-  for (const job of jobs) {
-    for (const task of job.tasks) {
-      if (task.supervisor) found.push({ job, task });
-    }
-  }
-  return found;
-}
-
 /** Enforces time limits, and sends the signals that terminations require. */
-export function sendDueSignals(service: Service, jobs: readonly Job[]): void {
+export function sendDueSignals(service: Service): void {
   const nowMs = Date.now();
-  for (const supervised of listSupervised(jobs)) {
+  for (const supervised of service.store.schedule.listSupervised()) {
     enforceTimeLimit(service, supervised, nowMs);
     sendTerminationSignal(service, supervised);
   }
@@ -275,10 +265,7 @@ export async function changeTasks(
       `the change has been made, but not yet stored: ${service.commitError}; free some space in ${process.cwd()}`,
     );
   }
-  if (submitters) {
-    const jobs = new Set(changed.map(({ job }) => job));
-    for (const job of jobs) service.store.addSubmitters(job, submitters);
-  }
+  if (submitters) service.store.addSubmitters(new Set(changed.map(({ job }) => job)), submitters);
   return changed.map(formatTaskId);
 }
 

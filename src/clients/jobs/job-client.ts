@@ -29,7 +29,7 @@ interface Responses {
   follow: null;
   unfollow: null;
   erase: null;
-  delete: null;
+  delete: readonly (string | null)[];
   upgrade: null;
   output: null;
   describe: { readonly job: Job; readonly script: string };
@@ -64,7 +64,7 @@ export async function callJobService<Op extends keyof Responses>(
   if (!socketPath && !addsJob && !hasJobStore()) return [] as never;
 
   // For a submission, the service makes way by itself.
-  if (request.op === 'follow' || request.op === 'erase') await stopOutdatedService();
+  if (['follow', 'erase', 'delete'].includes(request.op)) await stopOutdatedService();
   const line = encodeRequest(request, socketPath);
   for (let count = 0; count < REQUESTS_MAX || request.op === 'wait'; count += 1) {
     const responseLine = await deliver(line, { socketPath, signal });

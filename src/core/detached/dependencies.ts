@@ -1,9 +1,24 @@
 /** Parses and evaluates the conditions of `dsh --after` and `sbatch --dependency`. */
-import { findTasks, isTaskFinished, type Job, type JobFinder, type Task } from './job.ts';
+import { SortedNumbers } from '../sorted-numbers.ts';
+import { withoutTaskSuffix } from './job-id.ts';
+import {
+  findTasks,
+  isTaskFinished,
+  type Job,
+  type JobFinder,
+  type JobTask,
+  type Task,
+} from './job.ts';
 
 /** Whether a condition holds now, may hold later, or can never hold. */
 type Satisfaction = 'yes' | 'later' | 'never';
-type Check = (job: Job, task: Task) => Satisfaction;
+
+/** The state of a dependency. */
+export interface Verdict {
+  readonly satisfaction: Satisfaction;
+  /** The numbers of tasks and the IDs of jobs. The verdict holds until one of these changes. */
+  readonly witnesses: readonly number[];
+}
 
 interface Condition {
   /** The dependency type, such as `afterok` or `singleton`. */
@@ -12,26 +27,65 @@ interface Condition {
   readonly jobId: string;
 }
 
-/**
- * Returns a function that evaluates a task's dependency. It caches its results, so it is valid only
- * until a task changes.
- */
-export function createDependencyCheck(unfinishedJobs: readonly Job[], findJob: JobFinder): Check {
-  const checksByText = new Map<string, readonly Check[]>();
-  const isOldestOfItsName: Check = (job) =>
-    unfinishedJobs.find(({ name }) => name === job.name) === job ? 'yes' : 'later';
-  const toCheck = (condition: Condition): Check =>
-    condition.kind === 'singleton' ? isOldestOfItsName : createCheck(condition, findJob);
+/** Evaluates dependencies. It must be told of every job that has changed. */
+export class DependencyChecker {
+  readonly #findJob: JobFinder;
+  /** The verdicts about each prerequisite, by condition, so that an array is not read for each dependent. */
+  readonly #verdicts = new WeakMap<Job, Map<string, Verdict>>();
+  readonly #unfinishedByName = new Map<string | undefined, SortedNumbers>();
 
-  return (job, task) => {
-    if (job.dependency === '') return 'yes';
-    const checks =
-      checksByText.get(job.dependency) ?? parseDependency(job.dependency)!.map(toCheck);
-    checksByText.set(job.dependency, checks);
-    const results = checks.map((check) => check(job, task));
+  constructor(findJob: JobFinder) {
+    this.#findJob = findJob;
+  }
+
+  noteChange(job: Job, isFinished: boolean): void {
+    this.#verdicts.delete(job);
+    const namesakes = this.#unfinishedByName.getOrInsertComputed(
+      job.name,
+      () => new SortedNumbers(),
+    );
+    if (isFinished) namesakes.delete(job.id);
+    else namesakes.add(job.id);
+    if (namesakes.size === 0) this.#unfinishedByName.delete(job.name);
+  }
+
+  check({ job, task }: JobTask): Verdict {
+    const verdicts = parseDependency(job.dependency)!.map((condition) =>
+      condition.kind === 'singleton' ? this.#checkSingleton(job) : this.#check(condition, task),
+    );
     const precedence = job.dependency.includes('?') ? anyOf : allOf;
-    return precedence.find((each) => results.includes(each)) ?? 'yes';
-  };
+    const deciding = precedence.find((each) =>
+      verdicts.some(({ satisfaction }) => satisfaction === each),
+    );
+    const witnesses = verdicts.flatMap((verdict) => verdict.witnesses);
+    return { satisfaction: deciding ?? 'yes', witnesses };
+  }
+
+  #checkSingleton({ id, name }: Job): Verdict {
+    const previous = this.#unfinishedByName.get(name)?.findBelow(id);
+    return previous === undefined
+      ? { satisfaction: 'yes', witnesses: [] }
+      : { satisfaction: 'later', witnesses: [previous] };
+  }
+
+  #check({ kind, jobId }: Condition, { index }: Task): Verdict {
+    const wholeId = withoutTaskSuffix(jobId);
+    const job = this.#findJob(Number(wholeId));
+    if (!job) return { satisfaction: 'never', witnesses: [] };
+
+    const pairsTasks = kind === 'aftercorr' && index !== undefined && !/_\d/.test(jobId);
+    const [partner] = pairsTasks ? findTasks(`${wholeId}_${index}`, () => job) : [];
+    if (partner) return evaluate(kind, [partner], partner.task.number);
+    return this.#verdicts
+      .getOrInsertComputed(job, () => new Map())
+      .getOrInsertComputed(`${kind}:${jobId}`, () =>
+        evaluate(
+          kind,
+          findTasks(jobId, () => job),
+          job.id,
+        ),
+      );
+  }
 }
 
 /**
@@ -61,20 +115,25 @@ export function parseDependency(text: string): readonly Condition[] | undefined 
   return conditions;
 }
 
-function createCheck({ kind, jobId }: Condition, findJob: JobFinder): Check {
-  const prerequisites = findTasks(jobId, findJob).map(({ task }) => task);
-  const overall = evaluate(kind, prerequisites);
-  if (kind !== 'aftercorr') return () => overall;
-  const byIndex = new Map(prerequisites.map((task) => [task.index, evaluate(kind, [task])]));
-  return (_, { index }) => byIndex.get(index) ?? overall;
+/**
+ * Evaluates a condition for its prerequisites. While it waits, one task is witness enough: the last
+ * one, because that is the last to start.
+ *
+ * @param scope The number that stands for all of the prerequisites.
+ */
+function evaluate(kind: string, prerequisites: readonly JobTask[], scope: number): Verdict {
+  const tasks = prerequisites.map(({ task }) => task);
+  const awaited = tasks.findLast((task) =>
+    kind === 'after' ? task.state === 'pending' : !isTaskFinished(task),
+  );
+  if (awaited) return { satisfaction: 'later', witnesses: [awaited.number] };
+  return { satisfaction: isMet(kind, tasks) ? 'yes' : 'never', witnesses: [scope] };
 }
 
-function evaluate(kind: string, tasks: readonly Task[]): Satisfaction {
-  if (tasks.length === 0) return 'never';
-  if (kind === 'after') return tasks.some(({ state }) => state === 'pending') ? 'later' : 'yes';
-  if (!tasks.every(isTaskFinished)) return 'later';
-  if (kind === 'afterany') return 'yes';
+/** Returns whether a condition that has nothing more to wait for holds. */
+function isMet(kind: string, tasks: readonly Task[]): boolean {
+  if (tasks.length === 0) return false;
+  if (kind === 'after' || kind === 'afterany') return true;
   const isOk = tasks.every(({ state }) => state === 'succeeded');
-  if (kind === 'afternotok') return isOk ? 'never' : 'yes';
-  return isOk ? 'yes' : 'never';
+  return kind === 'afternotok' ? !isOk : isOk;
 }

@@ -133,6 +133,16 @@ export function listTasks(jobs: readonly Job[]): JobTask[] {
   return jobs.flatMap((job) => job.tasks.map((task) => ({ job, task })));
 }
 
+/** Returns tasks in the order of their submission. */
+export function sortByNumber(tasks: readonly JobTask[]): JobTask[] {
+  return tasks.toSorted((a, b) => a.task.number - b.task.number);
+}
+
+/** Returns the task of a job that has a number. */
+export function getTask({ tasks }: Job, number: number): Task {
+  return tasks[number - tasks[0]!.number]!;
+}
+
 /** Returns whether a task is in a final state. */
 export function isTaskFinished({ state }: Task): boolean {
   return state !== 'pending' && state !== 'running';
@@ -168,7 +178,7 @@ export function findTasks(id: string, findJob: JobFinder): JobTask[] {
   if (!job) return [];
 
   const isTaskNumber = number !== job.id;
-  if (isTaskNumber) return ranges ? [] : [{ job, task: job.tasks[number - job.id - 1]! }];
+  if (isTaskNumber) return ranges ? [] : [{ job, task: getTask(job, number) }];
   if (!ranges) return listTasks([job]);
 
   // Most arrays have no gaps, so a long list of IDs needs no search for each one.

@@ -174,8 +174,8 @@ export const requestSchema = v.variant('op', [
    * (`src/handover/node/store.ts`).
    */
   v.object({ op: v.literal('upgrade'), ids, environments: v.array(bytes) }),
-  /** Deletes a finished job and its logs. */
-  v.object({ op: v.literal('delete'), id: v.string() }),
+  /** Deletes finished jobs and their logs. Responds for each ID with the reason of a refusal, or null. */
+  v.object({ op: v.literal('delete'), ids }),
   /** Responds as `list` does, but only when all selected tasks have started or finished. */
   v.object({ op: v.literal('wait'), ids, until: v.picklist(['started', 'finished']) }),
   /**

@@ -43,8 +43,8 @@ interface Explanation {
 }
 
 /** Prints the state or outcome of a job's tasks. For a single one, also explains its placement. */
-export function printJobExplanation(jobId: JobId, { json = false }): Promise<number> {
-  return runOnSubmittingNodes([jobId], json ? ['jobs', '--json'] : ['jobs'], (id) =>
+export function printJobExplanation(id: JobId, { json = false }): Promise<number> {
+  return runOnSubmittingNodes([id], json ? ['jobs', '--json'] : ['jobs'], () =>
     withOptionalDaemon(async (daemon) => {
       const explanation = await queryExplanation(daemon, id);
       if (json) printJson(toJson(formatJobId(id), explanation));

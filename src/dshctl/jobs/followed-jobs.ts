@@ -1,6 +1,6 @@
 /** Looks up the jobs that were handed over from this machine, in order to reach their hosts. */
 import { callJobService } from '../../clients/jobs/job-client.ts';
-import { parseJobNumber } from '../../core/detached/job-id.ts';
+import { formatJobId, type JobId, parseJobNumber } from '../../core/detached/job-id.ts';
 import type { Job } from '../../core/detached/job.ts';
 import { followRecordedJobs } from '../../handover/caller/records.ts';
 import { expectSameHost } from '../../ssh/host-identity.ts';
@@ -18,26 +18,67 @@ export async function listFollowedJobs(): Promise<FollowedJob[]> {
 
 /** Returns whether jobs were handed over to a standalone host of this name. */
 export async function isStandaloneHost(node: string): Promise<boolean> {
-  return (await listJobsOn(node)).some(({ source }) => source.destination !== undefined);
+  const jobs = await listFollowedJobs().catch(() => []);
+  return jobs.some(({ source }) => source.node === node && source.destination !== undefined);
+}
+
+/** The way to a host, as a followed job has recorded it. A node needs only its name. */
+export type JobHost =
+  FollowedJob['source'] | { readonly node: string; readonly destination?: undefined };
+
+/** Jobs of one host, in the order in which they were named. */
+export interface HostGroup {
+  readonly source: JobHost;
+  readonly ids: readonly JobId[];
+}
+
+/** A remote command is one argument, for which Linux allows 128 KiB. */
+const ID_CHARACTERS_MAX = 60_000;
+
+/**
+ * Groups the IDs of other nodes' jobs by host. Only its jobs tell how to reach a standalone host. For
+ * an ID or a name that no followed job has, the latest job of that name's host decides.
+ */
+export async function groupByHost(ids: readonly JobId[]): Promise<HostGroup[]> {
+  if (ids.length === 0) return [];
+  const sources = new Map<string, JobHost>();
+  // A node can be reached even if the job service has failed.
+  for (const { id, name, source } of await listFollowedJobs().catch(() => [])) {
+    for (const job of [id, name ?? id, '']) sources.set(`${source.node}:${job}`, source);
+  }
+
+  const located = ids.map((id) => {
+    const keys = [parseJobNumber(id.job), id.job, ''].map((job) => `${id.node}:${job}`);
+    const source = keys.map((key) => sources.get(key)).find(Boolean);
+    return { id, source: source?.destination === undefined ? { node: id.node! } : source };
+  });
+  const groups = Map.groupBy(located, ({ source }) => getHostKey(source));
+  return [...groups.values()].flatMap((group) =>
+    splitIds(group.map(({ id }) => id)).map((part) => ({ source: group[0]!.source, ids: part })),
+  );
+}
+
+function getHostKey(source: JobHost): string {
+  if (source.destination === undefined) return source.node;
+  return JSON.stringify([source.node, source.destination, source.identity, source.remoteShell]);
+}
+
+function splitIds(ids: readonly JobId[]): JobId[][] {
+  let characters = 0;
+  const parts = Map.groupBy(ids, (id) => {
+    characters += formatJobId(id).length + 1;
+    return Math.floor(characters / ID_CHARACTERS_MAX);
+  });
+  return [...parts.values()];
 }
 
 /**
- * Returns the way to the host of `NODE:JOB`. Only its jobs tell how to reach a standalone host.
+ * Returns the host on which to run dshctl.
  *
- * @param job An ID or a name. If no followed job has it, the latest of that host decides.
- * @throws If that way now leads to another machine.
+ * @throws If the way to a standalone host now leads to another machine.
  */
-export async function findJobHost(node: string, job: string): Promise<DshctlHost> {
-  const jobs = await listJobsOn(node);
-  const isNamed = ({ id, name }: Job): boolean => id === parseJobNumber(job) || name === job;
-  const source = (jobs.findLast(isNamed) ?? jobs.at(-1))?.source;
-  if (source?.destination === undefined) return { node };
+export async function verifyHost(source: JobHost): Promise<DshctlHost> {
+  if (source.destination === undefined) return { node: source.node };
   await expectSameHost(source);
   return source;
-}
-
-async function listJobsOn(node: string): Promise<FollowedJob[]> {
-  // A node can be reached even if the job service has failed.
-  const jobs = await listFollowedJobs().catch(() => []);
-  return jobs.filter(({ source }) => source.node === node);
 }

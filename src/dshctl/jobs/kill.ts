@@ -29,38 +29,45 @@ import {
 } from '../../os/processes/process-tree.ts';
 import { dshctlStatuses } from '../../cli/exit-status.ts';
 import { withDaemon } from '../../clients/daemon/daemon-client.ts';
-import { printDiagnostic } from '../../cli/output.ts';
+import { printDiagnostic, reportError } from '../../cli/output.ts';
 import { formatJobId, type JobId } from '../../core/detached/job-id.ts';
-import { findOwnTasks, listOwnJobIds } from './list.ts';
+import { describeMissingJob, listOwnJobIds, resolveOwnTasks } from './list.ts';
 import { killLocalCommand } from './local-command.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
 
 /** Sends a signal to each job, by default to all, and returns the first nonzero exit status. */
 export async function kill(jobs: readonly JobId[], signal: NodeJS.Signals): Promise<number> {
   const ids = jobs.length > 0 ? jobs : await listOwnJobIds(true);
-  // Cancel the local jobs together, or the pending ones would start as the running ones exit.
-  const localIds = ids
-    .filter(({ node, job }) => !node && !isForeground({ id: job }))
-    .map(({ job }) => job);
-  const signaled = await signalTasks(localIds, signal);
+  return runOnSubmittingNodes(ids, ['kill', '-s', signal], (local) => killLocal(local, signal));
+}
 
-  /** Returns why the job got no signal, or undefined on success. */
-  async function killJob(id: string): Promise<string | undefined> {
-    if (isForeground({ id })) {
-      const published = await withDaemon((daemon) => daemon.jobs());
-      return killForegroundJob(published, id, signal);
-    }
-    if (localIds.includes(id)) return findUnsignaledReason(id, signaled);
-    // The user has put the local node's name before this ID.
-    return findUnsignaledReason(id, await signalTasks([id], signal));
+async function killLocal(ids: readonly JobId[], signal: NodeJS.Signals): Promise<number> {
+  const { foreground = [], detached = [] } = Object.groupBy(ids, ({ job }) =>
+    isForeground({ id: job }) ? 'foreground' : 'detached',
+  );
+  let status: number = dshctlStatuses.success;
+  function fail(id: JobId, reason: string): void {
+    printDiagnostic(`job ${formatJobId(id)}: ${reason}`);
+    status = dshctlStatuses.failure;
   }
 
-  return runOnSubmittingNodes(ids, ['kill', '-s', signal], async (id) => {
-    const reason = await killJob(id.job);
-    if (reason === undefined) return dshctlStatuses.success;
-    printDiagnostic(`job ${formatJobId(id)}: ${reason}`);
-    return dshctlStatuses.failure;
-  });
+  // Cancel the jobs together, or the pending ones would start as the running ones exit.
+  const signaled = await signalTasks(detached, signal);
+  const doubtful = await resolveOwnTasks(detached.filter(({ job }) => !signaled.has(job)));
+  for (const [id, tasks] of doubtful) {
+    if (tasks.length === 0) {
+      status = reportError(await describeMissingJob(id.job));
+    } else if (!tasks.some((each) => signaled.has(formatTaskId(each)))) {
+      fail(id, tasks.every(({ task }) => task.finishedMs) ? 'already finished' : 'still pending');
+    }
+  }
+
+  const published = foreground.length > 0 ? await withDaemon((daemon) => daemon.jobs()) : [];
+  for (const id of foreground) {
+    const reason = await killForegroundJob(published, id.job, signal);
+    if (reason !== undefined) fail(id, reason);
+  }
+  return status;
 }
 
 /** Sends SIGTERM to the user's foreground jobs that were submitted here and run on one of `nodes`. */
@@ -147,19 +154,9 @@ async function cancelCommand(client: ProcessIdentity): Promise<void> {
 }
 
 /** Signals detached jobs, and returns the IDs of the tasks that got the signal or were canceled. */
-async function signalTasks(ids: readonly string[], signal: NodeJS.Signals): Promise<Set<string>> {
+async function signalTasks(ids: readonly JobId[], signal: NodeJS.Signals): Promise<Set<string>> {
   if (ids.length === 0) return new Set();
   const cancels = ['SIGINT', 'SIGTERM', 'SIGKILL'].includes(signal);
   const change = { signal: constants.signals[signal], target: 'command', cancels } as const;
-  return new Set(await callJobService({ op: 'change', ids, change }));
-}
-
-async function findUnsignaledReason(
-  id: string,
-  signaled: ReadonlySet<string>,
-): Promise<string | undefined> {
-  if (signaled.has(id)) return undefined;
-  const tasks = await findOwnTasks(id);
-  if (tasks.some((each) => signaled.has(formatTaskId(each)))) return undefined;
-  return tasks.every(({ task }) => task.finishedMs) ? 'already finished' : 'still pending';
+  return new Set(await callJobService({ op: 'change', ids: ids.map(({ job }) => job), change }));
 }

@@ -7,7 +7,7 @@
  */
 import { hostname } from 'node:os';
 import * as v from 'valibot';
-import { type Job, type JobTask, listTasks } from '../../core/detached/job.ts';
+import { findTasks, type Job, type JobTask, listTasks } from '../../core/detached/job.ts';
 import { orderJobs } from '../../core/jobs/job-order.ts';
 import { isHoldingGpus, withGpuUtilization } from '../../core/jobs/job-gpus.ts';
 import {
@@ -126,9 +126,31 @@ export async function listOwnJobIds(hasForeground: boolean): Promise<JobId[]> {
  */
 export async function findOwnTasks(id: string): Promise<readonly JobTask[]> {
   const tasks = listTasks(await callJobService({ op: 'list', ids: [id] }));
-  if (tasks.length > 0) return tasks;
+  if (tasks.length === 0) throw await describeMissingJob(id);
+  return tasks;
+}
+
+/** Returns the user's tasks that each ID selects, possibly none, with one request for all of them. */
+export async function resolveOwnTasks(ids: readonly JobId[]): Promise<Map<JobId, JobTask[]>> {
+  const request = { op: 'list', names: [], ids: ids.map(({ job }) => job) } as const;
+  const jobs = ids.length > 0 ? await callJobService(request) : [];
+  const byNumber = new Map(jobs.map((job) => [job.id, job]));
+  for (const { job, task } of listTasks(jobs)) byNumber.set(task.number, job);
+  return new Map(ids.map((id) => [id, findTasks(id.job, (number) => byNumber.get(number))]));
+}
+
+/** Returns what `resolveOwnTasks` does, but throws if an ID selects no task. */
+export async function expectOwnTasks(ids: readonly JobId[]): Promise<Map<JobId, JobTask[]>> {
+  const tasksById = await resolveOwnTasks(ids);
+  const missing = ids.find((id) => tasksById.get(id)!.length === 0);
+  if (missing) throw await describeMissingJob(missing.job);
+  return tasksById;
+}
+
+/** Returns the error for an ID that selects no task. */
+export async function describeMissingJob(id: string): Promise<Error> {
   const fix = process.getuid!() === 0 ? await suggestOwners(id) : 'see dshctl jobs --all';
-  throw new Error(`you have no detached job ${id} on ${hostname()}; ${fix}`);
+  return new Error(`you have no detached job ${id} on ${hostname()}; ${fix}`);
 }
 
 /** Tells root how to reach another user's job. Each user numbers their jobs, so an ID may have several owners. */

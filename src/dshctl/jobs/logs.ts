@@ -1,6 +1,7 @@
 /** Implements `dshctl logs`, which prints the output of detached jobs. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import pMap from 'p-map';
 import { formatTaskId, isTaskFinished, type JobTask } from '../../core/detached/job.ts';
 import { prefixJobIds } from '../../core/jobs/job-state.ts';
 import { exitStatuses } from '../../core/outcome.ts';
@@ -12,7 +13,7 @@ import { printDiagnostic, reportError } from '../../cli/output.ts';
 import { getIdPrefix, isTaskId, type JobId } from '../../core/detached/job-id.ts';
 import { type FetchedLogs, findFetchedLogs } from './fetched-logs.ts';
 import { findLastLines, listLogFiles, type LogFile, type LogPosition } from './log-tail.ts';
-import { findOwnTasks } from './list.ts';
+import { expectOwnTasks, findOwnTasks } from './list.ts';
 import { runOnSubmittingNodes } from './submitting-node.ts';
 import { explainResults, selectStatus, toResults } from './wait.ts';
 
@@ -52,32 +53,50 @@ export async function logs(ids: readonly JobId[], options: LogsOptions): Promise
   ];
   const labeled = { ...options, label };
   let status: number = dshctlStatuses.success;
-  for (const id of ids) {
-    const print = (): Promise<number> =>
-      runOnSubmittingNodes([id], args, (each) => printJobLogs(each, labeled));
-    const next = id.node === undefined ? await print() : await printOrUseCopy(id, print, labeled);
+  const print = (run: readonly JobId[]): Promise<number> =>
+    runOnSubmittingNodes(run, args, (local) => printLocalLogs(local, labeled));
+  for (const run of splitIntoRuns(ids)) {
+    const next = await printOrUseCopies(run, print, labeled);
     status ||= next;
   }
   return status;
 }
 
-/** Calls `print`, and prints the fetched logs instead if the job's node cannot be asked, or has lost it. */
-async function printOrUseCopy(
-  id: JobId,
-  print: () => Promise<number>,
+/** Groups neighbors that name the same node, so that the logs keep the order of the arguments. */
+function splitIntoRuns(ids: readonly JobId[]): JobId[][] {
+  const runs: JobId[][] = [];
+  for (const [at, id] of ids.entries()) {
+    if (at > 0 && ids[at - 1]!.node === id.node) runs.at(-1)!.push(id);
+    else runs.push([id]);
+  }
+  return runs;
+}
+
+/** Calls `print`, and prints the fetched logs instead if the jobs' node cannot be asked, or has lost them. */
+async function printOrUseCopies(
+  ids: readonly JobId[],
+  print: (ids: readonly JobId[]) => Promise<number>,
   options: LogsOptions,
 ): Promise<number> {
-  const copy = findFetchedLogs(id);
-  if (!copy) return await print();
-  const status = await print().catch(reportError);
-  const statuses = copy.tasks.map((task) => task.status);
-  // With --follow, any other status may be the job's own.
+  const copies = ids.flatMap((id) => (id.node === undefined ? [] : (findFetchedLogs(id) ?? [])));
+  if (copies.length === 0) return await print(ids);
+  const status = await print(ids).catch(reportError);
+  const statuses = copies.flatMap(({ tasks }) => tasks.map((task) => task.status));
+  // With --follow, any other status may be a job's own.
   const lacksDsh = status === exitStatuses.notFound && !statuses.includes(status);
   const isError = status === dshctlStatuses.failure && !options.follow;
   if (status !== exitStatuses.notStarted && !lacksDsh && !isError) return status;
-  printFetchedLogs(copy, options);
+  if (isError && ids.length > 1) {
+    // The node has printed nothing, but may lack only some of the jobs.
+    const each = await pMap(ids, (id) => printOrUseCopies([id], print, options), {
+      concurrency: 1,
+    });
+    return each.find(Boolean) ?? dshctlStatuses.success;
+  }
+
+  for (const copy of copies) printFetchedLogs(copy, options);
   // The log of an unfinished task lacks its end.
-  if (statuses.includes(undefined)) return status;
+  if (copies.length < ids.length || statuses.includes(undefined)) return status;
   return (options.follow ? statuses.find(Boolean) : undefined) ?? dshctlStatuses.success;
 }
 
@@ -102,9 +121,20 @@ function createPosition(
   return { ...start, id, label: hasLabel ? `${id}: ` : '' };
 }
 
-async function printJobLogs(jobId: JobId, { follow = false, label, lines }: LogsOptions) {
+async function printLocalLogs(ids: readonly JobId[], options: LogsOptions): Promise<number> {
+  const statuses = [];
+  for (const [id, tasks] of await expectOwnTasks(ids)) {
+    statuses.push(await printJobLogs(id, tasks, options));
+  }
+  return statuses.find(Boolean) ?? dshctlStatuses.success;
+}
+
+async function printJobLogs(
+  jobId: JobId,
+  tasks: readonly JobTask[],
+  { follow = false, label, lines }: LogsOptions,
+): Promise<number> {
   const prefix = getIdPrefix(jobId);
-  const tasks = await findOwnTasks(jobId.job);
   // All positions are taken now, because following one task must not skip the output of the next.
   const positions = tasks.map((each): Position => {
     const id = `${prefix}${formatTaskId(each)}`;

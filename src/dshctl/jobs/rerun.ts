@@ -1,4 +1,5 @@
 /** Implements `dshctl rerun`, which makes finished jobs pending again under their old IDs. */
+import pMap from 'p-map';
 import * as v from 'valibot';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { listSubmitters } from '../../clients/jobs/submitters.ts';
@@ -10,11 +11,13 @@ import {
   parseJobNumber,
   withoutTaskSuffix,
 } from '../../core/detached/job-id.ts';
-import { findOwnTasks, POLL_WAIT_MS } from './list.ts';
+import { formatTaskId, type JobTask } from '../../core/detached/job.ts';
+import { type HostGroup, listFollowedJobs } from './followed-jobs.ts';
+import { describeMissingJob, POLL_WAIT_MS, resolveOwnTasks } from './list.ts';
 import type { RemoteTask } from '../../handover/protocol.ts';
 import { TARGET_NODE_VARIABLE } from '../../core/names.ts';
 import { checkCode, updateJob } from './rerun-snapshot.ts';
-import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
+import { groupBySubmittingNode, queryJobsOn } from './submitting-node.ts';
 
 /** The options that select each kind of rerun for a given job. */
 const optionsByChange = {
@@ -37,41 +40,78 @@ export async function rerun(
   const partialChange = skipCanceled || jobs.length === 0 ? 'rerun-failed' : 'resume';
   const change = failed ? partialChange : 'rerun';
   const ids = (jobs.length > 0 ? jobs : await listFailedJobs()).toSorted(byDependency);
-  const localNode = await findLocalNodeName(ids);
-
-  const started: string[] = [];
-  const updated = new Map<string, readonly RemoteTask[]>();
-  // The machine that has forwarded this command has made the decision.
-  const checksCode = !update && !process.env[TARGET_NODE_VARIABLE];
-  const restart = (id: JobId, how: RerunChange): Promise<string[]> =>
-    id.node !== undefined && id.node !== localNode ? rerunRemote(id, how) : rerunLocal(id, how);
-
-  async function rerunJob(id: JobId): Promise<void> {
-    if (checksCode) await checkCode(id, { failed, frozen });
-    const dependents = update ? await updateJob(id, updated) : [];
-    const own = await restart(id, change);
-    started.push(...own);
-    for (const each of own.length > 0 ? dependents.filter((other) => !hasStarted(other)) : []) {
-      started.push(...(await restart(each, 'rerun')));
-    }
-  }
-
-  function hasStarted(id: JobId): boolean {
-    return update && started.some((each) => withoutTaskSuffix(each) === formatJobId(id));
-  }
-
-  let status: number = dshctlStatuses.success;
-  for (const id of ids) {
-    try {
-      if (!hasStarted(id)) await rerunJob(id);
-    } catch (error) {
-      status = reportError(error);
-    }
-  }
+  const { started, status } = update
+    ? await updateAndRestart(ids, change)
+    : await checkAndRestart(ids, change, { failed, frozen });
 
   if (json) printJson({ jobs: started.map((id) => ({ id })) });
   else printLines(started);
   return status;
+}
+
+/** The tasks that are pending again, and the exit status for those that could not be rerun. */
+interface Outcome {
+  readonly started: readonly string[];
+  readonly status: number;
+}
+
+function combine(outcomes: readonly Outcome[]): Outcome {
+  return {
+    started: outcomes.flatMap(({ started }) => started),
+    status: outcomes.findLast(({ status }) => status)?.status ?? dshctlStatuses.success,
+  };
+}
+
+function toFailure(error: unknown): Outcome {
+  return { started: [], status: reportError(error) };
+}
+
+async function checkAndRestart(
+  ids: readonly JobId[],
+  change: RerunChange,
+  options: Parameters<typeof checkCode>[1],
+): Promise<Outcome> {
+  // The machine that has forwarded this command has made the decision.
+  if (process.env[TARGET_NODE_VARIABLE]) return restart(ids, change);
+  const accepted: JobId[] = [];
+  const refusals: Outcome[] = [];
+  for (const id of ids) {
+    await checkCode(id, options).then(
+      () => accepted.push(id),
+      (error: unknown) => refusals.push(toFailure(error)),
+    );
+  }
+  return combine([...refusals, await restart(accepted, change)]);
+}
+
+/** Updates the snapshot of each job, and reruns the job and those that wait for it. */
+async function updateAndRestart(ids: readonly JobId[], change: RerunChange): Promise<Outcome> {
+  const updated = new Map<string, readonly RemoteTask[]>();
+  const outcomes: Outcome[] = [];
+  const startedJobs = new Set<string>();
+  const isWaiting = (id: JobId): boolean => !startedJobs.has(formatJobId(id));
+
+  async function updateOne(id: JobId): Promise<Outcome> {
+    const dependents = await updateJob(id, updated);
+    const own = await restart([id], change);
+    if (own.started.length === 0) return own;
+    return combine([own, await restart(dependents.filter(isWaiting), 'rerun')]);
+  }
+
+  for (const id of ids.values().filter(isWaiting)) {
+    const outcome = await updateOne(id).catch(toFailure);
+    for (const each of outcome.started) startedJobs.add(withoutTaskSuffix(each));
+    outcomes.push(outcome);
+  }
+  return combine(outcomes);
+}
+
+/** Makes jobs pending again, with one request to each submitting node. */
+async function restart(ids: readonly JobId[], change: RerunChange): Promise<Outcome> {
+  const { local, remote } = await groupBySubmittingNode(ids);
+  const outcomes = local.length > 0 ? [await rerunLocal(local, change)] : [];
+  for (const group of remote) outcomes.push(await rerunRemote(group, change).catch(toFailure));
+  return combine(outcomes);
 }
 
 async function listFailedJobs(): Promise<JobId[]> {
@@ -95,34 +135,53 @@ function byDependency(a: JobId, b: JobId): number {
   );
 }
 
-async function rerunRemote(id: JobId, change: RerunChange): Promise<string[]> {
+async function rerunRemote(group: HostGroup, change: RerunChange): Promise<Outcome> {
   const args = ['rerun', ...optionsByChange[change]];
-  const started = await queryJobsOn(id, args, v.object({ id: v.string() }));
-  // `id` may be a name.
-  const number = parseJobNumber(started[0]?.id ?? id.job);
+  const { jobs, status } = await queryJobsOn(group, args, v.object({ id: v.string() }));
+  const started = jobs.map(({ id }) => id);
+  const numbers = new Set(started.map(parseJobNumber));
+  const submitters = listSubmitters();
   // The service does not poll for a job that it has seen finish.
-  for (const { source } of await callJobService({ op: 'list', sinceMs: 0, pollWaitMs: 0 })) {
-    if (source && source.node === id.node && source.id === number) {
-      await callJobService({ ...source, submitters: listSubmitters() });
+  for (const { source } of await listFollowedJobs()) {
+    if (source.node === group.source.node && numbers.has(source.id)) {
+      await callJobService({ ...source, submitters });
     }
   }
-  return started.map((each) => each.id);
+  return { started, status };
 }
 
-async function rerunLocal(jobId: JobId, change: RerunChange): Promise<string[]> {
-  const id = formatJobId(jobId);
-  const started = await callJobService({
-    op: 'change',
-    ids: [jobId.job],
-    change,
-    submitters: listSubmitters(),
-  });
-  if (started.length > 0) return started.map((job) => formatJobId({ ...jobId, job }));
-  const { job, task } = (await findOwnTasks(jobId.job))[0]!;
-  if (job.batch?.owner) {
-    throw new Error(`job ${id}: it needs the terminal of its srun; run srun again`);
+async function rerunLocal(ids: readonly JobId[], change: RerunChange): Promise<Outcome> {
+  const request = { ids: ids.map(({ job }) => job), change, submitters: listSubmitters() };
+  let changed: Set<string>;
+  try {
+    changed = new Set(await callJobService({ op: 'change', ...request }));
+  } catch (error) {
+    if (ids.length === 1) return toFailure(error);
+    // One job that the service refuses must not hold up the others.
+    return combine(await pMap(ids, (id) => rerunLocal([id], change), { concurrency: 1 }));
   }
-  if (change === 'rerun') throw new Error(`job ${id}: still ${task.state}`);
-  printDiagnostic(`job ${id}: no task has failed`);
-  return [];
+
+  const outcomes: Outcome[] = [];
+  for (const [id, tasks] of await resolveOwnTasks(ids)) {
+    const own = tasks.map(formatTaskId).filter((each) => changed.delete(each));
+    const started = own.map((job) => formatJobId({ ...id, job }));
+    const status =
+      own.length > 0 ? dshctlStatuses.success : await explainUnchanged(id, tasks[0], change);
+    outcomes.push({ started, status });
+  }
+  return combine(outcomes);
+}
+
+/** Prints why none of a job's tasks was rerun, and returns the exit status for that. */
+async function explainUnchanged(
+  jobId: JobId,
+  first: JobTask | undefined,
+  change: RerunChange,
+): Promise<number> {
+  if (!first) return reportError(await describeMissingJob(jobId.job));
+  const isRefused = change === 'rerun' || first.job.batch?.owner;
+  let reason = change === 'rerun' ? `still ${first.task.state}` : 'no task has failed';
+  if (first.job.batch?.owner) reason = 'it needs the terminal of its srun; run srun again';
+  printDiagnostic(`job ${formatJobId(jobId)}: ${reason}`);
+  return isRefused ? dshctlStatuses.failure : dshctlStatuses.success;
 }

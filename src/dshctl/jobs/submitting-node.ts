@@ -5,53 +5,58 @@ import { validate } from '../../core/schema.ts';
 import { TARGET_NODE_VARIABLE } from '../../core/names.ts';
 import { parseRemoteJson } from '../../ssh/remote-dshctl.ts';
 import { tryQueryDaemon } from '../../clients/daemon/daemon-client.ts';
-import { ReportedFailure } from '../../cli/exit-status.ts';
+import { dshctlStatuses, ReportedFailure } from '../../cli/exit-status.ts';
 import { runDshctlOn } from '../../ssh/remote-command.ts';
-import { findJobHost } from './followed-jobs.ts';
+import { groupByHost, type HostGroup, verifyHost } from './followed-jobs.ts';
 import { formatJobId, type JobId } from '../../core/detached/job-id.ts';
 
+/** Separates the jobs that were submitted from the local node from those of each other host. */
+export async function groupBySubmittingNode(
+  ids: readonly JobId[],
+): Promise<{ local: JobId[]; remote: HostGroup[] }> {
+  const localNode = await findLocalNodeName(ids);
+  const { local = [], remote = [] } = Object.groupBy(ids, ({ node = localNode }) =>
+    node === localNode ? 'local' : 'remote',
+  );
+  return { local, remote: await groupByHost(remote) };
+}
+
 /**
- * Handles the jobs in order. For a job that was submitted from the local node, calls `handleLocal`.
- * For any other job, runs `dshctl ARGS NODE:JOB` on the job's submitting node. Returns the first nonzero
- * exit status.
+ * Calls `handleLocal` for the jobs that were submitted from the local node, and then runs
+ * `dshctl ARGS NODE:JOB...` once on each other submitting node. Returns the first nonzero exit status.
  */
 export async function runOnSubmittingNodes(
   ids: readonly JobId[],
   args: readonly string[],
-  handleLocal: (id: JobId) => Promise<number>,
+  handleLocal: (ids: readonly JobId[]) => Promise<number>,
 ): Promise<number> {
-  const localNode = await findLocalNodeName(ids);
-  let firstNonzeroStatus = 0;
-  for (const id of ids) {
-    const { node = localNode } = id;
-    const status =
-      node === localNode
-        ? await handleLocal(id)
-        : await runDshctlOn(await findJobHost(node, id.job), [...args, formatJobId(id)]);
-    firstNonzeroStatus ||= status;
+  const { local, remote } = await groupBySubmittingNode(ids);
+  const statuses = local.length > 0 ? [await handleLocal(local)] : [];
+  for (const group of remote) {
+    const host = await verifyHost(group.source);
+    statuses.push(await runDshctlOn(host, [...args, ...group.ids.map(formatJobId)]));
   }
-  return firstNonzeroStatus;
+  return statuses.find(Boolean) ?? dshctlStatuses.success;
 }
 
 /**
- * Runs `dshctl ARGS NODE:JOB --json` on a job's remote node, and returns the `jobs` field of its output.
+ * Runs `dshctl ARGS NODE:JOB... --json` on a host, and returns its status and the `jobs` field of its output.
  *
  * @throws ReportedFailure if the remote dshctl failed. That process has already printed the reason.
  */
 export async function queryJobsOn<Job>(
-  id: JobId,
+  { source, ids }: HostGroup,
   args: readonly string[],
   jobSchema: v.GenericSchema<Job>,
   cancelSignal?: AbortSignal,
-): Promise<readonly Job[]> {
+): Promise<{ jobs: readonly Job[]; status: number }> {
   let output = '';
   const collect = (text: string): void => {
     output += text;
   };
-  const host = await findJobHost(id.node!, id.job);
   const status = await runDshctlOn(
-    host,
-    [...args, formatJobId(id), '--json'],
+    await verifyHost(source),
+    [...args, ...ids.map(formatJobId), '--json'],
     collect,
     cancelSignal,
   );
@@ -59,21 +64,27 @@ export async function queryJobsOn<Job>(
   // A failed command may print an empty list.
   const schema = v.object({ jobs: v.pipe(v.array(jobSchema), v.minLength(status === 0 ? 0 : 1)) });
   const response = validate(schema, parseRemoteJson(output));
-  if (response.ok) return response.value.jobs;
+  if (response.ok) return { jobs: response.value.jobs, status };
   if (status !== 0) throw new ReportedFailure(status);
-  throw new Error(`${id.node}: invalid response from dshctl ${args[0]}: ${response.reason}`);
+  throw new Error(`${source.node}: invalid response from dshctl ${args[0]}: ${response.reason}`);
 }
 
 /**
  * Returns the local node's name as `queryLocalNodeName` does, but saves the query if no ID names a
  * node.
  */
-export async function findLocalNodeName(ids: readonly JobId[]): Promise<string> {
+async function findLocalNodeName(ids: readonly JobId[]): Promise<string> {
   return ids.some(({ node }) => node) ? queryLocalNodeName() : hostname();
 }
+
+let localNodeName: Promise<string> | undefined;
 
 /** Returns the local node's name, or the host name if no daemon is running. */
 export async function queryLocalNodeName(): Promise<string> {
   const target = process.env[TARGET_NODE_VARIABLE];
-  return target || ((await tryQueryDaemon((daemon) => daemon.about()))?.node ?? hostname());
+  if (target) return target;
+  localNodeName ??= tryQueryDaemon((daemon) => daemon.about()).then(
+    (about) => about?.node ?? hostname(),
+  );
+  return await localNodeName;
 }

@@ -7,22 +7,22 @@ import { selectUndecided } from '../../project/copy/remote-results.ts';
 import { describeUnfetched } from '../../project/copy/undecided.ts';
 import { findRealPath } from '../../project/files/listing.ts';
 
-/** Returns the message about a local job's undecided results, if it has any. */
-export function describeUndecidedResults(jobId: string): string | undefined {
+/** Returns the message about the undecided results of each of these local jobs that has any. */
+export function describeUndecidedResults(jobIds: ReadonlySet<string>): Map<string, string> {
+  const messages = new Map<string, string>();
   // A record that cannot be read is reported by the commands of its own project.
-  for (const { id, unfetched } of listProjectRecords(() => {})) {
-    for (const { node, results } of unfetched.filter(({ jobIds }) => jobIds.includes(jobId))) {
+  for (const { id, unfetched } of jobIds.size > 0 ? listProjectRecords(() => {}) : []) {
+    for (const { node, results, jobIds: authors } of unfetched) {
+      const concerned = authors.filter((each) => jobIds.has(each));
+      if (concerned.length === 0) continue;
       const project = findProject(id);
       const filter = createPathFilter(project ? readDecisions(project) : noDecisions);
       const undecided = selectUndecided(results, filter);
       if (undecided.length === 0) continue;
-      return describeUnfetched(
-        { id, root: findLastRoot(id) },
-        node,
-        undecided,
-        findRealPath('.') ?? '/',
-      );
+      const origin = { id, root: findLastRoot(id) };
+      const message = describeUnfetched(origin, node, undecided, findRealPath('.') ?? '/');
+      for (const each of concerned) messages.getOrInsert(each, message);
     }
   }
-  return undefined;
+  return messages;
 }

@@ -13,15 +13,22 @@ import { describeArrays } from '../../core/jobs/array-progress.ts';
 import { prefixJobIds } from '../../core/jobs/job-state.ts';
 import { exitStatuses } from '../../core/outcome.ts';
 import { type Infer, unsigned } from '../../core/schema.ts';
+import { formatNames } from '../../core/text/name-list.ts';
 import { progressSchema } from '../../core/wire/control-report.ts';
 import { callJobService } from '../../clients/jobs/job-client.ts';
 import { listSessionAncestors, listSubmitters } from '../../clients/jobs/submitters.ts';
 import { ReportedFailure } from '../../cli/exit-status.ts';
 import { printJson, printDiagnostic } from '../../cli/output.ts';
 import { startSpinner } from '../../cli/progress.ts';
-import { formatJobId, getIdPrefix, type JobId } from '../../core/detached/job-id.ts';
-import { findOwnTasks, listOwnJobIds } from './list.ts';
-import { findLocalNodeName, queryJobsOn } from './submitting-node.ts';
+import {
+  formatJobId,
+  getIdPrefix,
+  type JobId,
+  withoutTaskSuffix,
+} from '../../core/detached/job-id.ts';
+import type { HostGroup } from './followed-jobs.ts';
+import { describeMissingJob, expectOwnTasks, listOwnJobIds } from './list.ts';
+import { groupBySubmittingNode, queryJobsOn } from './submitting-node.ts';
 import { describeUndecidedResults } from './undecided-results.ts';
 
 interface WaitOptions {
@@ -32,6 +39,8 @@ interface WaitOptions {
 
 /** One entry of the JSON output. */
 type WaitResult = Infer<typeof waitResultSchema>;
+
+type ResultsById = Map<JobId, readonly WaitResult[]>;
 
 const waitResultSchema = v.object({
   id: v.string(),
@@ -64,15 +73,23 @@ export async function runWaitCommand(
 ): Promise<number> {
   const deadlineMs = performance.now() + (timeout ?? Infinity);
   const ids = jobs.length > 0 ? jobs : await listOwnJobIds(false);
-  const localNode = await findLocalNodeName(ids);
-  // Report a mistyped ID now, not after hours of waiting for the jobs before it.
-  for (const { node = localNode, job } of ids) {
-    if (node === localNode) await findOwnTasks(job);
-  }
+  const { local, remote } = await groupBySubmittingNode(ids);
+  // Report a mistyped ID now, not after hours of waiting for the other jobs.
+  const localTasks = await expectOwnTasks(local);
+  const finished = jobs.length > 0 ? [] : await listFinishedJobs(new Set(ids.map(formatJobId)));
 
-  const finished = jobs.length > 0 ? [] : await listFinishedJobs(ids.map(formatJobId));
-  const results = toResults(listTasks(finished));
-  for (const id of ids) results.push(...(await waitForJob(id, localNode, deadlineMs, json)));
+  const steps = [
+    ...(local.length > 0 ? [(stepMs: number) => waitLocal(localTasks, stepMs)] : []),
+    ...remote.map((group) => waitRemote.bind(undefined, group)),
+  ];
+  const resultsById: ResultsById = new Map();
+  for (const step of steps) {
+    for (const entry of await waitInSteps(step, deadlineMs, json)) resultsById.set(...entry);
+  }
+  const results = [
+    ...toResults(listTasks(finished)),
+    ...ids.flatMap((id) => resultsById.get(id) ?? []),
+  ];
 
   if (json) {
     printJson({ jobs: results });
@@ -82,7 +99,7 @@ export async function runWaitCommand(
     for (const line of describeArrays(results.toReversed()).toReversed()) printDiagnostic(line);
   }
   if (results.some(({ status }) => status === null)) return exitStatuses.timeout;
-  const awaited = ids.map((id) => (id.node === localNode ? id.job : formatJobId(id)));
+  const awaited = ids.map((id) => (localTasks.has(id) ? id.job : formatJobId(id)));
   await acknowledge([...finished.map(formatId), ...awaited]);
   return selectStatus(results);
 }
@@ -98,11 +115,9 @@ function isUndecided({ state, status, reason }: WaitResult): boolean {
 }
 
 /** Returns the finished jobs, besides the awaited ones, whose outcome the calling shell does not know. */
-async function listFinishedJobs(awaitedIds: readonly string[]): Promise<Job[]> {
+async function listFinishedJobs(awaitedIds: ReadonlySet<string>): Promise<Job[]> {
   const jobs = await callJobService({ op: 'list', shells: listSessionAncestors() });
-  return jobs.filter(
-    (job) => job.tasks.every(isTaskFinished) && !awaitedIds.includes(formatId(job)),
-  );
+  return jobs.filter((job) => job.tasks.every(isTaskFinished) && !awaitedIds.has(formatId(job)));
 }
 
 /** Keeps the calling shell's next `wait --all` from counting these jobs again. */
@@ -114,54 +129,62 @@ async function acknowledge(ids: readonly string[]): Promise<void> {
 
 const PROGRESS_STEP_MS = 2000;
 
-/** Waits for one job. While a spinner shows an array's progress, it waits in short steps. */
-async function waitForJob(
-  id: JobId,
-  localNode: string,
+/** Waits for the jobs of one host. While a spinner shows an array's progress, it waits in short steps. */
+async function waitInSteps(
+  wait: (stepMs: number, timeoutMs: number) => Promise<ResultsById>,
   deadlineMs: number,
   isQuiet = false,
-): Promise<readonly WaitResult[]> {
-  const { node } = id;
-  const isRemote = node !== undefined && node !== localNode;
+): Promise<ResultsById> {
   let spinner;
   // The first step only finds out whether there is progress to show.
-  let stepMs = isQuiet ? Infinity : 0;
+  let stepMs = isQuiet || !process.stderr.isTTY ? Infinity : 0;
   try {
     for (;;) {
       const remainingMs = Math.max(0, deadlineMs - performance.now());
-      const waitMs = Math.min(stepMs, remainingMs);
-      const results = isRemote
-        ? await waitRemote(id, waitMs, remainingMs)
-        : await waitLocal(id, waitMs);
-      if (remainingMs <= stepMs || results.every(({ status }) => status !== null)) return results;
+      const resultsById = await wait(Math.min(stepMs, remainingMs), remainingMs);
+      const unfinished = [...resultsById.values()].flat().filter(({ status }) => status === null);
+      if (remainingMs <= stepMs || unfinished.length === 0) return resultsById;
 
-      const [progress = ''] = describeArrays(results);
-      if (spinner) spinner.text = progress;
-      else if (progress) spinner = await startSpinner(progress);
-      stepMs = spinner ? PROGRESS_STEP_MS : Infinity;
+      const [progress] = describeArrays(unfinished);
+      if (progress) spinner ??= await startSpinner(progress);
+      if (spinner) spinner.text = progress ?? 'waiting';
+      stepMs = spinner && progress ? PROGRESS_STEP_MS : Infinity;
     }
   } finally {
     spinner?.stop();
   }
 }
 
-async function waitLocal(id: JobId, timeoutMs: number): Promise<readonly WaitResult[]> {
+async function waitLocal(
+  tasksById: ReadonlyMap<JobId, readonly JobTask[]>,
+  timeoutMs: number,
+): Promise<ResultsById> {
   const signal = timeoutMs < Infinity ? AbortSignal.timeout(Math.ceil(timeoutMs)) : undefined;
-  let tasks: readonly JobTask[] = [];
-  try {
-    tasks = listTasks(
-      await callJobService({ op: 'wait', ids: [id.job], until: 'finished' }, { signal }),
+  const ids = [...tasksById.keys()].map(({ job }) => job);
+  const jobs = await callJobService({ op: 'wait', ids, until: 'finished' }, { signal }).catch(
+    (error: unknown) => {
+      if (!signal?.aborted) throw error;
+      return callJobService({ op: 'list', ids });
+    },
+  );
+
+  const results = new Map(toResults(listTasks(jobs)).map((each) => [each.id, each]));
+  const resultsById: ResultsById = new Map();
+  for (const [id, tasks] of tasksById) {
+    const own = tasks.flatMap((each) => results.get(formatTaskId(each)) ?? []);
+    if (own.length === 0) throw await describeMissingJob(id.job);
+    resultsById.set(
+      id,
+      own.map((each) => prefixJobIds(each, getIdPrefix(id))),
     );
-  } catch (error) {
-    if (!signal?.aborted) throw error;
   }
-  if (tasks.length === 0) tasks = await findOwnTasks(id.job);
-  return toResults(tasks).map((each) => prefixJobIds(each, getIdPrefix(id)));
+  return resultsById;
 }
 
 /** Returns the results of tasks. Undecided results replace a status of 0, as they do for `dsh --sync`. */
 export function toResults(tasks: readonly JobTask[]): WaitResult[] {
-  const reasons = new Map<string, string | undefined>();
+  const succeeded = tasks.filter(({ task }) => task.state === 'succeeded');
+  const reasons = describeUndecidedResults(new Set(succeeded.map(({ job }) => formatId(job))));
   return tasks.map((each) => {
     const result = {
       ...toWaitResult(each),
@@ -169,7 +192,7 @@ export function toResults(tasks: readonly JobTask[]): WaitResult[] {
       progress: each.job.progress,
     };
     if (result.status !== 0) return result;
-    const reason = reasons.getOrInsertComputed(formatId(each.job), describeUndecidedResults);
+    const reason = reasons.get(formatId(each.job));
     return reason ? { ...result, status: exitStatuses.incoherent, reason } : result;
   });
 }
@@ -179,20 +202,46 @@ const REMOTE_GRACE_MS = 10_000;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Waits for `stepMs`, but lets an outage delay the response until `timeoutMs` has passed. */
-async function waitRemote(id: JobId, stepMs: number, timeoutMs: number) {
-  if (stepMs === Infinity) return queryJobsOn(id, ['wait'], waitResultSchema);
+async function waitRemote(
+  group: HostGroup,
+  stepMs: number,
+  timeoutMs: number,
+): Promise<ResultsById> {
+  const { ids, source } = group;
+  if (stepMs === Infinity)
+    return assignResults(ids, await queryJobsOn(group, ['wait'], waitResultSchema));
   // The node enforces the timeout, but during an outage its response would wait for the whole lease.
   const overdue = AbortSignal.timeout(
     Math.min(Math.ceil(timeoutMs) + REMOTE_GRACE_MS, TIMER_MS_MAX),
   );
   const args = ['wait', '--timeout', (stepMs / 1000).toFixed(3)];
   try {
-    return await queryJobsOn(id, args, waitResultSchema, overdue);
+    return assignResults(ids, await queryJobsOn(group, args, waitResultSchema, overdue));
   } catch (error) {
     if (!overdue.aborted) throw error;
-    printDiagnostic(`timed out waiting for ${formatJobId(id)}; ${id.node} does not respond`);
+    printDiagnostic(
+      `timed out waiting for ${formatNames(ids.map(formatJobId))}; ${source.node} does not respond`,
+    );
     throw new ReportedFailure(exitStatuses.timeout, { cause: error });
   }
+}
+
+/**
+ * Assigns a node's results to the arguments that have selected them. An argument may be a name, but
+ * the node has kept their order, and each selects at least one task.
+ */
+function assignResults(
+  ids: readonly JobId[],
+  { jobs }: { jobs: readonly WaitResult[] },
+): ResultsById {
+  const texts = ids.map(formatJobId);
+  let position = -1;
+  return Map.groupBy(jobs, ({ id }, at) => {
+    const wholeId = withoutTaskSuffix(id);
+    const isSameJob = at > 0 && withoutTaskSuffix(jobs[at - 1]!.id) === wholeId;
+    if (!isSameJob || texts[position + 1] === id) position += 1;
+    return ids[Math.min(position, ids.length - 1)]!;
+  });
 }
 
 /** Returns a task's state and exit status. A canceled task fails even if its command exits with 0. */

@@ -50,11 +50,14 @@ const columns: readonly TextColumn<ItemReport>[] = [
 /** Deletes or lists what the words name, or else what the options select. Returns 1 after a refusal. */
 export async function clean(words: readonly string[], options: CleanOptions): Promise<number> {
   const items = words.length > 0 ? await resolveWords(words, options) : await listItems(options);
-  const reports: ItemReport[] = [];
-  for (const item of items) {
-    const report = await cleanItem(item, options);
-    if (report) reports.push(report);
-  }
+  const { logs = [], others = [] } = Object.groupBy(items, ({ kind }) =>
+    kind === 'log' ? 'logs' : 'others',
+  );
+  const outcomes = new Map<StoredItem, ItemReport | undefined>();
+  for (const item of others) outcomes.set(item, await cleanItem(item, options));
+  // Logs that are handled at the same time share one request to each node.
+  await Promise.all(logs.map(async (item) => outcomes.set(item, await cleanItem(item, options))));
+  const reports = items.flatMap((item) => outcomes.get(item) ?? []);
 
   if (options.json) printJson({ items: reports });
   else if (options.dryRun) printLines(formatTable(columns, reports));

@@ -5,7 +5,7 @@ import { measureLog } from '../../clients/jobs/job-log.ts';
 import { explainNeed, listPrerequisites } from '../../core/detached/deletion.ts';
 import { isTaskFinished, type Job } from '../../core/detached/job.ts';
 import { isInSnapshot } from '../../core/text/snapshot-path.ts';
-import { findOwnTasks } from '../jobs/list.ts';
+import { batchCalls } from './batch-calls.ts';
 import type { Inspection, Removal, StoredItem } from './stored-item.ts';
 
 /**
@@ -27,17 +27,24 @@ export function openLog(id: string): StoredItem {
   return { kind: 'log', name: id, inspect: () => inspectLog(id), remove: () => removeLog(id) };
 }
 
-async function inspectLog(id: string): Promise<Inspection> {
+const inspectJob = batchCalls(async (ids: readonly string[]) => {
   const { jobs, inspect } = await loadJobs();
-  const job = jobs.find((each) => String(each.id) === id);
-  if (!job) throw new Error(`you have no detached job ${id}`);
-  return inspect(job);
+  const byId = new Map(jobs.map((job) => [String(job.id), job]));
+  return ids.map((id) => (byId.has(id) ? inspect(byId.get(id)!) : undefined));
+});
+
+const deleteJob = batchCalls((ids: readonly string[]) => callJobService({ op: 'delete', ids }));
+
+async function inspectLog(id: string): Promise<Inspection> {
+  const inspection = await inspectJob(id);
+  if (!inspection) throw new Error(`you have no detached job ${id}`);
+  return inspection;
 }
 
 async function removeLog(id: string): Promise<Removal> {
-  // Without a job store, every request succeeds.
-  await findOwnTasks(id);
-  await callJobService({ op: 'delete', id });
+  const refusal = await deleteJob(id);
+  // Without a job store, the response is empty.
+  if (refusal !== null) throw new Error(refusal ?? `you have no detached job ${id}`);
   return { isDeleted: true, lines: [`deleted job ${id} and its log`] };
 }
 

@@ -196,7 +196,7 @@ test('a job counts for the nearest shell that has submitted any, until that shel
   acknowledge('1', ['script'], 'login');
   expect(list('script', 'login')).toEqual([]);
 
-  store.addSubmitters(store.find(1)!, ['other']);
+  store.addSubmitters([store.find(1)!], ['other']);
   expect([list('script'), list('other')]).toEqual([[1], [1]]);
   store.remove([store.find(1)!]);
   expect(list('script', 'login')).toEqual([2]);

@@ -2,7 +2,6 @@
 import { PassThrough } from 'node:stream';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { planSchedule } from '../../../src/core/detached/schedule.ts';
 import type { Service } from '../../../src/job-service/service-state.ts';
 import { JobStore } from '../../../src/job-service/store.ts';
 import { handleReport } from '../../../src/job-service/supervision.ts';
@@ -51,7 +50,6 @@ function createService(): Service {
   const store = new JobStore(`${directory}/jobs`);
   return {
     store,
-    schedule: planSchedule([], store.find, 0),
     dispatches: new Map(),
     channels: new Map(),
     daemons: new Map(),
