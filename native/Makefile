@@ -57,6 +57,7 @@ CLIENT := $(wildcard client/*.c client/*/*.c recipe/*.c) $(COMMON)
 RUNNER := $(wildcard runner/*.c runner/*/*.c recipe/*.c) $(COMMON)
 REMOTE_FS := $(wildcard fs/*.c fs/*/*.c fs/*/*/*.c broker/*.c broker/*/*.c) $(COMMON)
 TRANSPORT := $(wildcard transport/*.c) $(COMMON)
+COMBINED := combined/main.c $(filter-out %/main.c,$(sort $(RUNNER) $(REMOTE_FS) $(TRANSPORT)))
 LAUNCHER := launcher/main.c common/installation.c common/diagnostic.c common/environment.c common/memory.c
 HOOK := $(wildcard hook/*.c recipe/*.c) common/clock.c common/path-search.c
 ADDON := addon/system-calls.c common/descriptors.c
@@ -67,17 +68,18 @@ FUZZ_REQUESTS := fuzz/requests.c fs/server/protocol/decoder.c $(wildcard fs/wire
 FUZZ_SERVER := $(wildcard fuzz/server/*.c fs/wire/*.c fs/server/*/*.c) $(FUZZ_COMMON)
 PROGRAMS := $(OUTPUT)/dsh $(OUTPUT)/dshexec-serve $(OUTPUT)/dsh-files $(OUTPUT)/dsh-transport $(OUTPUT)/dsh-node
 
-all: $(PROGRAMS) $(OUTPUT)/dsh-hook.so $(OUTPUT)/dsh-addon.node
+all: $(PROGRAMS) $(OUTPUT)/dsh-runner $(OUTPUT)/dsh-hook.so $(OUTPUT)/dsh-addon.node
 
 $(OUTPUT)/dsh: $(CLIENT:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dshexec-serve: $(RUNNER:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-files: $(REMOTE_FS:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-transport: $(TRANSPORT:%.c=$(OUTPUT)/%.o)
 $(OUTPUT)/dsh-node: $(LAUNCHER:%.c=$(OUTPUT)/%.o)
+$(OUTPUT)/dsh-runner: $(COMBINED:%.c=$(OUTPUT)/%.o) $(addprefix $(OUTPUT)/,fs/renamed.o runner/renamed.o transport/renamed.o)
 $(PROGRAMS): $(if $(filter 1,$(SAN)),$(OUTPUT)/sanitizer-log.o)
 vpath sanitizer-log.c ../test/native
 
-$(PROGRAMS) $(FUZZ_TARGETS:%=$(OUTPUT)/%):
+$(PROGRAMS) $(OUTPUT)/dsh-runner $(FUZZ_TARGETS:%=$(OUTPUT)/%):
 	$(CC) -pthread $(LINKING) $(RELRO) $(LDFLAGS) -o $@ $^
 
 # The hook and the addon use the C library of the program that loads them. So they link none, and do
@@ -100,8 +102,12 @@ $(OUTPUT)/%.o: %.c Makefile
 	@mkdir -p $(@D)
 	$(CC) $(OPTIONS) $(HARDENING) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
+$(OUTPUT)/%/renamed.o: %/main.c Makefile
+	@mkdir -p $(@D)
+	$(CC) $(OPTIONS) -Dmain=$*_main $(HARDENING) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+
 # These objects embed the version.
-$(OUTPUT)/client/options/option-values.o $(OUTPUT)/runner/main.o: ../package.json
+$(OUTPUT)/client/options/option-values.o $(OUTPUT)/runner/main.o $(OUTPUT)/runner/renamed.o: ../package.json
 
 # Builds the sanitized programs in $(BUILD)/san, so that tests need only one build directory.
 sanitized:

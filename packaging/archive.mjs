@@ -20,6 +20,7 @@ import { machine as localArchitecture } from 'node:os';
 import { execa, ExecaError } from 'execa';
 import { installedPaths, writeDigest } from '../tools/build/digest.mjs';
 import { addLibatomic } from '../tools/build/libatomic.mjs';
+import { RUNNER_ARCHIVE } from '../tools/build/runner-archive.mjs';
 import { architectures } from './architectures.mjs';
 import { checkCompiler, copyPrograms, crossBuild } from './cross-build.mjs';
 import { extractFile, findVerifiedTarball } from './node-tarballs.mjs';
@@ -75,6 +76,7 @@ function copyPortableFiles() {
 async function addCurrentBuild() {
   const built = `dist/${localArchitecture()}`;
   await copyPrograms(built, `${tree}/${built}`, 'strip');
+  copyFileSync(`${built}/${RUNNER_ARCHIVE}`, `${tree}/${built}/${RUNNER_ARCHIVE}`);
   await addLibatomic(`${tree}/${built}`);
   const { stdout } = await execa`${built}/node dist/inspect-node.cjs`;
   if (stdout.startsWith('shared ')) return;

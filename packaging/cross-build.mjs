@@ -4,6 +4,7 @@ import { availableParallelism, machine } from 'node:os';
 import { execa } from 'execa';
 import { addLibatomic } from '../tools/build/libatomic.mjs';
 import { nativePrograms } from '../tools/build/native-programs.mjs';
+import { writeRunnerArchive } from '../tools/build/runner-archive.mjs';
 
 /** @import { Architecture } from './architectures.mjs' */
 
@@ -32,6 +33,7 @@ export async function crossBuild({ unameName }, target) {
   const env = unameName === machine() ? {} : { CFLAGS: '', CPPFLAGS: '', LDFLAGS: '' };
   await execa({ env })`make -s -j${availableParallelism()} -C native ${settings}`;
   await copyPrograms(directory, target, `${unameName}-linux-gnu-strip`);
+  await writeRunnerArchive(directory, target, `${unameName}-linux-gnu-strip`);
   await addLibatomic(target, `${unameName}-linux-gnu-gcc`);
 }
 

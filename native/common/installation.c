@@ -144,6 +144,14 @@ static void preload_libatomic_if_needed(void)
 	free(value);
 }
 
+/* Executes a script with bash -p. On NixOS and Guix, which have no /bin/bash, /bin/sh is bash. */
+static void exec_bash_script(char *const command[])
+{
+	char **arguments = prepend_arguments((char *[]){"bash", "-p"}, 2, command);
+	execv("/bin/bash", arguments);
+	execv("/bin/sh", arguments);
+}
+
 void exec_nodejs(char *const arguments[])
 {
 	char nodejs[PATH_MAX];
@@ -154,9 +162,8 @@ void exec_nodejs(char *const arguments[])
 	if (!build_installed_path_or_report(1, "node", nodejs))
 		return;
 	struct stat status;
-	if (lstat(nodejs, &status) < 0)
-		build_installed_path(3, "packaging/system-node", nodejs);
-	else if (S_ISREG(status.st_mode))
+	bool has_own_nodejs = lstat(nodejs, &status) == 0;
+	if (has_own_nodejs && S_ISREG(status.st_mode))
 		preload_libatomic_if_needed();
 	/*
 	 * The lock's descriptor must survive the exec. Node.js then marks it close-on-exec, so child processes
@@ -168,7 +175,13 @@ void exec_nodejs(char *const arguments[])
 	else if (lock >= 0)
 		fcntl(lock, F_DUPFD, STDERR_FILENO + 1);
 	hide_nodejs_variables();
-	execv(nodejs, prepend_arguments((char *[]){nodejs, disable_debugger_option}, 2, arguments));
+	char **command = prepend_arguments((char *[]){nodejs, disable_debugger_option}, 2, arguments);
+	if (has_own_nodejs) {
+		execv(nodejs, command);
+	} else {
+		build_installed_path(3, "packaging/system-node", nodejs);
+		exec_bash_script(command);
+	}
 	print_exec_error(nodejs);
 }
 

@@ -15,7 +15,7 @@ DESTDIR=$stage PREFIX=/usr packaging/install
 programs=$stage/usr/lib/dsh/dist/$(uname -m)
 # The package depends on Debian's own.
 rm -f "$programs/libatomic.so.1"
-find "$programs/" -type f -exec strip {} +
+find "$programs/" -type f ! -name '*.gz' -exec strip {} +
 runtime='libc6 (>= 2.28), libatomic1, libstdc++6, libgcc-s1 | libgcc1'
 if [ -h "$programs/node" ]; then
   # A shared-library Node.js cannot be shipped, so the package uses the distribution's.

@@ -3,12 +3,13 @@
 # this script's arguments. The directory appears atomically, so installations may run concurrently or be interrupted.
 # src/agent/transport/install-runner.ts prepends choose-prefix.sh and these variables:
 #
-#   digest      the digest of the version to install
-#   files       PATH:BYTES for each file
-#   total_kib   their total size
-#   input_bytes their compressed size
+#   digest        the digest of the version to install
+#   programs      the paths of the native programs, which are all links to one file (native/combined/main.c)
+#   script_bytes  the size of bin/dshexec
+#   total_kib     the size of both
+#   input_bytes   their compressed size
 #
-# Standard input begins with the concatenation of the files, compressed with gzip. Minimal systems have no tar.
+# Standard input begins with bin/dshexec and that program, compressed with gzip. Minimal systems have no tar.
 
 main() {
   print_heartbeats &
@@ -61,25 +62,25 @@ remove_leftovers() {
 }
 
 unpack() {
-  mkdir -p "$stage" || return 1
+  root=$stage/$name
+  program=$root/${programs%% *}
+  mkdir -p "$root/bin" "${program%/*}" || return 1
   reason=$({ head -c "$input_bytes" | gzip -d >"$stage/all"; } 2>&1) || fail "$reason; try again"
-  offset=1
-  for file in $files; do
-    path=$stage/$name/${file%:*}
-    mkdir -p "${path%/*}" || return 1
-    tail -c "+$offset" "$stage/all" 2>/dev/null | head -c "${file##*:}" >"$path" || return 1
-    chmod 700 "$path"
-    offset=$((offset + ${file##*:}))
-    set -- "$@" "$path"
+  head -c "$script_bytes" "$stage/all" >"$root/bin/dshexec" &&
+    tail -c "+$((script_bytes + 1))" "$stage/all" >"$program" &&
+    printf %s "$digest" >"$root/dist/digest" &&
+    chmod 700 "$root/bin/dshexec" "$program" || return 1
+  for file in ${programs#* }; do
+    ln "$program" "$root/$file" 2>/dev/null || cp "$program" "$root/$file" || return 1
   done
   # Otherwise, a power failure could leave truncated programs under the final name.
   # Without an option, some versions of sync flush every disk.
-  for path; do sync -d "$path" || return 1; done
+  for file in bin/dshexec dist/digest $programs; do sync -d "$root/$file" || return 1; done
 }
 
 # Tests whether a concurrent installer has won. If not, the directory is what a cleanup of old files has left.
 is_complete() {
-  for file in $files; do [ -s "$lib/$name/${file%:*}" ] || return 1; done
+  for file in bin/dshexec dist/digest $programs; do [ -s "$lib/$name/$file" ] || return 1; done
 }
 
 main "$@"

@@ -62,7 +62,7 @@ export async function queryDshctl(
   args: readonly string[],
   options: ProcessOptions,
 ): Promise<{ response: unknown; failure: DshError | undefined; stderr: string }> {
-  const argv = [`${import.meta.dirname}/dshctl.js`, subcommand, '--json', ...args];
+  const argv = [`${import.meta.dirname}/dshctl.cjs`, subcommand, '--json', ...args];
   const dshctl = await runNativeProgram('dsh-node', argv, options);
   const response = parseJson(dshctl.stdout);
   const error = new DshError(`dshctl ${subcommand}`, { ...dshctl, kind: 'request-failed' });

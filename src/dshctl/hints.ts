@@ -1,28 +1,9 @@
-/** Writes the client's help, and suggests corrections for its command line (`native/client/options/hints.h`). */
+/** Suggests corrections for the client's command line (`native/client/options/hints.h`). */
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { createDsh } from '../cli/programs/dsh.ts';
 import { explainUnknownNode } from '../core/cluster/cluster.ts';
-import { orUndefined } from '../core/result.ts';
 import { findNearest } from '../core/text/nearest.ts';
-import { runProcessSync } from '../os/processes/child-process.ts';
 import { listCandidates } from './completion.ts';
-import { print } from '../cli/output.ts';
-
-const BUILD_USAGE = `Usage: dsh-build [OPTION...] COMMAND [ARGUMENT...]
-
-Distribute the build of COMMAND across the cluster. COMMAND is make, ninja or
-cargo, or a program that runs one of them, such as cmake --build.`;
-const MAKE_USAGE = '\ndsh-make runs make, and distributes its recipes across the cluster.';
-const BUILD_OPTIONS = `
-A large -j, such as -j100, is safe: recipes queue until a CPU is free.
-
-dsh options:
-  --dsh-exclude=NODES         Do not use these nodes (comma-separated).
-  --dsh-trace=FILE            Write a Chrome trace of the build, for Perfetto.
-
-A recipe with DSH_LOCAL=1 in its command or environment runs locally.
-See dsh-make(1).
-`;
 
 const classicOptions = ['--best', '--daemon', '--one-shot', '--rank'];
 /**
@@ -30,19 +11,6 @@ const classicOptions = ['--best', '--daemon', '--one-shot', '--rank'];
  * `2to3`.
  */
 const durationPattern = /^[\d.]+(?:[smhd]|$)/;
-
-/** Prints the help of dsh, dsh-make or dsh-build. */
-export function printHelp(program: string): void {
-  if (program === 'dsh') {
-    createDsh().outputHelp();
-  } else if (program === 'dsh-make') {
-    // dsh's part of the help is useful even if make is not installed.
-    orUndefined(() => runProcessSync(['make', '--help'], { stdio: 'inherit' }));
-    print(MAKE_USAGE + BUILD_OPTIONS);
-  } else {
-    print(BUILD_USAGE + BUILD_OPTIONS);
-  }
-}
 
 /**
  * Returns the end of dsh's error message, or an empty string if there is no hint.

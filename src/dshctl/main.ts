@@ -4,8 +4,8 @@ import { reportError } from '../cli/output.ts';
 import { createDshctl } from './program.ts';
 
 restoreHiddenVariables();
-try {
-  await createDshctl().parseAsync();
-} catch (error) {
-  process.exitCode = reportError(error);
-}
+createDshctl()
+  .parseAsync()
+  .catch((error: unknown) => {
+    process.exitCode = reportError(error);
+  });

@@ -15,17 +15,19 @@ import { logIfHandoverBug } from './error-log.ts';
 const [node = '', quiet, ...args] = process.argv.slice(2);
 const report = (message: string): void => printLine(2, `dsh: ${cleanText(message, Infinity)}`);
 
-restoreHiddenVariables();
-try {
+async function main(): Promise<void> {
   const request = decodeRequest(readFileSync(0));
   if (!request.ok) throw new Error(request.reason);
   const own = readLaunch(process.pid);
   const { hasWithheldInput } = request.value;
   const launch = { ...own, arguments: own.arguments.slice(-args.length), hasWithheldInput };
   await handOver(node, request.value, launch, quiet ? undefined : report);
-} catch (error) {
+}
+
+restoreHiddenVariables();
+main().catch((error: unknown) => {
   logIfHandoverBug(error);
   const { message, status } = error as Error & { status?: number };
   report(message);
   process.exitCode = status === exitStatuses.notFound ? status : exitStatuses.notStarted;
-}
+});

@@ -64,6 +64,7 @@ export const DISPOSABLE_NAMES = [
   'lib',
   'share',
   'archives',
+  'compiled',
   'files',
   'history',
   'profiles',

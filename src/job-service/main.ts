@@ -112,13 +112,27 @@ async function listen(path: string, serve: (socket: Socket) => void): Promise<vo
   await once(server.listen({ path, backlog: LISTEN_BACKLOG }), 'listening');
 }
 
-process.on('unhandledRejection', logServiceError);
-// The state in memory may be inconsistent now. A supervisor or a client starts the next service.
-process.on('uncaughtException', (error) => {
+async function start(): Promise<void> {
+  checkProcesses(service);
+  await Promise.all([
+    listen(JOB_FRAME_SOCKET, (socket) => serveFrames(service, socket)),
+    listen(jobFiles.socket, (socket) => serveConnection(service, socket, socket)),
+  ]);
+  // The null byte tells the process that has started the service that it is ready.
+  writeAll(2, Buffer.of(0));
+  setInterval(tick, TICK_MS);
+  service.wake();
+}
+
+/** Exits, because the state in memory may be inconsistent. A supervisor or a client starts the next service. */
+function exitAfterError(error: unknown): never {
   logServiceError(error);
-  writeAll(2, Buffer.from(`dsh: ${error.message}\n`));
+  writeAll(2, Buffer.from(`dsh: ${(error as Error).message}\n`));
   process.exit(1);
-});
+}
+
+process.on('unhandledRejection', logServiceError);
+process.on('uncaughtException', exitAfterError);
 // Nobody reads stderr after the start.
 process.removeAllListeners('warning');
 
@@ -131,12 +145,4 @@ const service = openService();
 const cycles = new CycleRunner(service, (hasWork) => {
   if (hasWork || clients.size > 0) lastBusyTick = ticks;
 });
-checkProcesses(service);
-await Promise.all([
-  listen(JOB_FRAME_SOCKET, (socket) => serveFrames(service, socket)),
-  listen(jobFiles.socket, (socket) => serveConnection(service, socket, socket)),
-]);
-// The null byte tells the process that has started the service that it is ready.
-writeAll(2, Buffer.of(0));
-setInterval(tick, TICK_MS);
-service.wake();
+start().catch(exitAfterError);

@@ -65,6 +65,7 @@ process.on('uncaughtException', (error) => {
   printLine(2, `${name}: error: ${error.message}`);
   process.exit(1);
 });
-const result = await main(name, args);
-if (typeof result === 'number') process.exitCode = result;
-else if (result.length > 0) printLine(1, result.join('\n'));
+void Promise.try(main, name, args).then((result) => {
+  if (typeof result === 'number') process.exitCode = result;
+  else if (result.length > 0) printLine(1, result.join('\n'));
+});

@@ -5,6 +5,7 @@ import { bundledLicensesPlugin } from './licenses.mjs';
 import { projectDirectory } from './process.mjs';
 
 const { version } = JSON.parse(readFileSync(`${projectDirectory}/package.json`, 'utf8'));
+const CACHED_PREFIX = '\0cached:';
 const schemaConverterStub = `${projectDirectory}/src/dshd/http/no-converters.ts`;
 
 /**
@@ -60,17 +61,62 @@ function createBundleConfig(dir, input) {
   return { ...common, input, output: { dir, format: 'esm', intro, ...names } };
 }
 
-const programs = createBundleConfig('dist', {
-  'dsh-classic': 'src/classic/main.ts',
-  slurm: 'src/slurm/main.ts',
-  dshctl: 'src/dshctl/main.ts',
-});
+/**
+ * A plugin for programs that users wait for. Their entry only turns on the compile cache, which cannot
+ * serve a file that is already running, and then loads the program.
+ * @type {import('rolldown').Plugin}
+ */
+const compileCachePlugin = {
+  name: 'compile-cache',
+  resolveId(id, _, { isEntry }) {
+    if (isEntry) return `${CACHED_PREFIX}${id}`;
+    // ink needs top-level await, so that part of dshctl is a module of its own.
+    return id === './app.tsx' ? { id: '../top.js', external: true } : undefined;
+  },
+  load(id) {
+    if (!id.startsWith(CACHED_PREFIX)) return undefined;
+    const [cache, program] = [
+      'src/installation/compile-cache.ts',
+      id.slice(CACHED_PREFIX.length),
+    ].map((path) => JSON.stringify(`${projectDirectory}/${path}`));
+    // A program's handler of unhandled rejections must not swallow a failure of its start.
+    const rethrow = '(error) => process.nextTick(() => { throw error; })';
+    return `import ${cache}; import(${program}).catch(${rethrow});`;
+  },
+};
 
-// The daemon is bundled separately, so that it does not load the many small chunks that it would
-// otherwise share with dshctl.
+/**
+ * Returns a configuration for a program that must start quickly. Node.js loads CommonJS synchronously,
+ * and without the lazy parts of its built-in modules.
+ * @param {string} name
+ * @param {string} source
+ */
+function createFastConfig(name, source) {
+  const names = { entryFileNames: '[name].cjs', chunkFileNames: 'chunks/[name]-[hash].cjs' };
+  return {
+    ...common,
+    input: { [name]: source },
+    plugins: [compileCachePlugin, ...common.plugins],
+    output: { dir: 'dist', format: 'cjs', strict: true, intro, ...names },
+  };
+}
+
+const fastPrograms = Object.entries({
+  agent: 'src/agent/main.ts',
+  'build-report': 'src/build-report/main.ts',
+  dshctl: 'src/dshctl/main.ts',
+  handover: 'src/handover/main.ts',
+  'job-service': 'src/job-service/main.ts',
+  slurm: 'src/slurm/main.ts',
+  sync: 'src/sync/main.ts',
+}).map(([name, source]) => createFastConfig(name, source));
+
+const classic = createBundleConfig('dist', { 'dsh-classic': 'src/classic/main.ts' });
 const daemon = createBundleConfig('dist', { dshd: 'src/dshd/main.ts' });
-const jobService = createBundleConfig('dist', { 'job-service': 'src/job-service/main.ts' });
-const handover = createBundleConfig('dist', { handover: 'src/handover/main.ts' });
+const top = {
+  ...createBundleConfig('dist', { top: 'src/dshctl/top/app.tsx' }),
+  plugins: [bundledLicensesPlugin],
+};
 
 // These two scripts are sent to remote hosts over ssh, so each must be a single file.
 const doctorProbe = createBundleConfig('dist', { 'doctor-probe': 'src/dshctl/doctor/probe.ts' });
@@ -84,31 +130,13 @@ const tools = createBundleConfig('build/tools', {
   sim: 'tools/sim/main.ts',
 });
 
-// The agent is bundled as CommonJS, because Node.js loads that format synchronously and so starts
-// faster. The only separate chunk is the code that formats the table of `dsh -vv`.
-const agent = {
-  ...common,
-  input: { agent: 'src/agent/main.ts' },
-  output: {
-    dir: 'dist',
-    format: 'cjs',
-    intro,
-    entryFileNames: '[name].cjs',
-    chunkFileNames: 'chunks/[name].cjs',
-  },
-};
-
-// The installer runs this script on arbitrarily old versions of Node.js, so the script is also
-// bundled as CommonJS.
+// The installer runs this script on arbitrarily old versions of Node.js.
 const inspectNodejs = {
-  ...agent,
+  ...common,
   input: { 'inspect-node': 'src/dshctl/up/inspect-nodejs.ts' },
   plugins: [bundledLicensesPlugin],
+  output: { dir: 'dist', format: 'cjs', intro, entryFileNames: '[name].cjs' },
 };
-
-// A build waits for its summary, and a command for its copy, so these also get the format that starts faster.
-const sync = { ...agent, input: { sync: 'src/sync/main.ts' } };
-const buildReport = { ...agent, input: { 'build-report': 'src/build-report/main.ts' } };
 
 // The API runs in the user's process, so it has no intro. CommonJS serves `require` too.
 const api = {
@@ -120,16 +148,13 @@ const api = {
 
 /** The bundles that `npm run build` produces. */
 export default [
-  programs,
+  ...fastPrograms,
+  classic,
   daemon,
-  jobService,
-  handover,
-  sync,
+  top,
   tools,
-  agent,
   doctorProbe,
   upSetup,
   inspectNodejs,
-  buildReport,
   api,
 ];

@@ -1,5 +1,6 @@
 /** Generates the C headers with the definitions that the native programs share with TypeScript. */
 import type { CommandSpec, OptionSpec } from '../../src/cli/command-spec.ts';
+import { BUILD_HELP, MAKE_HELP } from '../../src/cli/programs/dsh-build.ts';
 import { formatHeaderFile, formatList, quote } from './c-syntax.ts';
 import { renderHelp } from './help-text.ts';
 
@@ -30,7 +31,14 @@ ${dsh.options.map(formatOptionRow).join('')}};`,
 
 /** Returns the contents of `native/runner/help.generated.h`. */
 export function formatHelpHeader(dshexec: CommandSpec): string {
-  return formatHeaderFile('DSH_HELP_H', formatHelpMacro(dshexec));
+  return formatHeaderFile('DSH_HELP_H', formatTextMacro('HELP_TEXT', renderHelp(dshexec)));
+}
+
+/** Returns the contents of `native/client/options/help.generated.h`. */
+export function formatClientHelpHeader(dsh: CommandSpec): string {
+  const texts = { DSH_HELP: renderHelp(dsh), BUILD_HELP, MAKE_HELP };
+  const macros = Object.entries(texts).map(([name, text]) => formatTextMacro(name, text));
+  return formatHeaderFile('DSH_CLIENT_HELP_H', macros.join('\n\n'));
 }
 
 function formatOptionRow(option: OptionSpec): string {
@@ -54,7 +62,7 @@ function optionEnumName({ long }: OptionSpec): string {
   return `OPTION_${long.slice(2).replaceAll('-', '_').toUpperCase()}`;
 }
 
-function formatHelpMacro(command: CommandSpec): string {
-  const lines = renderHelp(command).split(/(?<=\n)/);
-  return ['#define HELP_TEXT', ...lines.map(quote)].join(' \\\n\t');
+function formatTextMacro(name: string, text: string): string {
+  const lines = text.split(/(?<=\n)/);
+  return [`#define ${name}`, ...lines.map(quote)].join(' \\\n\t');
 }

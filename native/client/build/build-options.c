@@ -7,6 +7,7 @@
 
 #include "diagnostic.h"
 #include "environment.h"
+#include "options/help.h"
 #include "options/hints.h"
 #include "options/option-values.h"
 

@@ -61,7 +61,7 @@ _Noreturn static void exec_service(int errors)
 	open_missing_standard_descriptors();
 	if (flock(open(".", O_RDONLY), LOCK_EX | LOCK_NB) == 0) {
 		detach_from_caller();
-		exec_script("job-service.js", (char *[]){NULL});
+		exec_script("job-service.cjs", (char *[]){NULL});
 	}
 	_exit(1);
 }

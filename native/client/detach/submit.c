@@ -55,7 +55,7 @@ _Noreturn static void exec_handover(const struct options *options, const struct 
 	if (pwrite(file, buffer_front(request), buffer_length(request), 0) != (ssize_t)buffer_length(request))
 		usage_error("cannot store the request: %s", strerror(errno));
 	dup2(file, STDIN_FILENO);
-	exec_script("handover.js", prepend_arguments(prefix, 2, argv + 1));
+	exec_script("handover.cjs", prepend_arguments(prefix, 2, argv + 1));
 }
 
 _Noreturn void submit_job(const struct options *options, char *argv[])

@@ -9,11 +9,6 @@
 #include "installation.h"
 #include "memory.h"
 
-void print_help(const char *program)
-{
-	exec_script("dshctl.js", (char *[]){"__help", (char *)program, NULL});
-}
-
 const char *find_hint(const char *mistake, char *const arguments[])
 {
 	static char hint[MESSAGE_BYTES_MAX];
@@ -25,7 +20,7 @@ const char *find_hint(const char *mistake, char *const arguments[])
 		dup2(ends[1], STDOUT_FILENO);
 		close_descriptors_except((int[]){STDOUT_FILENO}, 1);
 		open_missing_standard_descriptors();
-		exec_script("dshctl.js",
+		exec_script("dshctl.cjs",
 		            prepend_arguments((char *[]){"__hint", "--", (char *)mistake}, 3, arguments));
 	}
 	close(ends[1]);

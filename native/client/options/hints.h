@@ -1,11 +1,9 @@
-/* Gets help texts and hints from src/dshctl/hints.ts. That starts Node.js, so a working command line needs neither. */
+/* Gets hints from src/dshctl/hints.ts. That starts Node.js, so a working command line needs none. */
 #ifndef DSH_HINTS_H
 #define DSH_HINTS_H
 
 #include "process/outcome.h"
 
-/* Prints the help of dsh, dsh-make or dsh-build, and exits. */
-_Noreturn void print_help(const char *program);
 /* Returns the end of the error message for a `mistake` in `arguments`, in a static buffer, or NULL if there is no hint. */
 const char *find_hint(const char *mistake, char *const arguments[]);
 /* Appends a hint to the error message if the command's program was not found. */

@@ -10,6 +10,7 @@
 #include "clock.h"
 #include "constants.generated.h"
 #include "fields.generated.h"
+#include "help.h"
 #include "hints.h"
 #include "memory.h"
 #include "option-parser.h"

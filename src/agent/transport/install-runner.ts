@@ -1,7 +1,6 @@
 /** Prepares the native programs for a host that lacks them, so that no host needs any setup. */
-import { readFile } from 'node:fs/promises';
-import { promisify } from 'node:util';
-import { listRunnerFiles } from '../../core/text/remote-programs.ts';
+import { readFile, stat } from 'node:fs/promises';
+import { listRunnerPrograms } from '../../core/text/remote-programs.ts';
 import {
   buildHostScript,
   checkPlatform,
@@ -25,19 +24,14 @@ export async function prepareInstaller(
   onInstall?.();
   void recordUsedHost({ destination, remoteShell });
 
-  const paths = listRunnerFiles(architecture);
-  const files = await Promise.all(paths.map((path) => readFile(`${installationRoot()}/${path}`)));
-  // Most agents never need zlib, so it must not slow down their start.
-  const gzip = promisify(process.getBuiltinModule('node:zlib').gzip);
-  const compressed = Buffer.concat(
-    await Promise.all(files.map((file) => gzip(file, { level: 1 }))),
-  );
-
+  const archive = await readFile(`${installationRoot()}/dist/${architecture}/runner.gz`);
   const script = buildHostScript(['choose-prefix', 'install-runner'], {
     digest: installationDigest(),
-    files: paths.map((path, index) => `${path}:${files[index]!.length}`).join(' '),
-    total_kib: Math.ceil(files.reduce((sum, { length }) => sum + length, 0) / 1024),
-    input_bytes: compressed.length,
+    programs: listRunnerPrograms(architecture).join(' '),
+    script_bytes: (await stat(`${installationRoot()}/bin/dshexec`)).size,
+    // A gzip file ends with the size of its contents.
+    total_kib: Math.ceil(archive.readUInt32LE(archive.length - 4) / 1024),
+    input_bytes: archive.length,
   });
-  return Buffer.concat([Buffer.from(`${Buffer.byteLength(script)}\n${script}`), compressed]);
+  return Buffer.concat([Buffer.from(`${Buffer.byteLength(script)}\n${script}`), archive]);
 }

@@ -45,7 +45,7 @@ interface RunnerSearch {
  */
 export function runnerCommand({ digest, ifMissing, clusterId, skipsPath }: RunnerSearch): string {
   const roots = `"$private"/lib/dsh-${digest} "$private"/lib/dsh-runner-${digest}`;
-  const skipIncomplete = `for file in ${listRunnerFiles('$arch').join(' ')}; do [ -s "$root/$file" ] || continue 2; done`;
+  const skipIncomplete = `for file in bin/dshexec dist/digest ${listRunnerPrograms('$arch').join(' ')}; do [ -s "$root/$file" ] || continue 2; done`;
   return joinScript([
     ...selectCluster(clusterId),
     'arch=$(uname -m)',
@@ -66,10 +66,10 @@ export function parseInstallerRequest(output: string): readonly [string, string]
   return match ? [match[1]!, match[2]!] : undefined;
 }
 
-/** Returns the files that remote commands need, relative to the top of an installation. */
-export function listRunnerFiles(architecture: string): readonly string[] {
+/** Returns the native programs that remote commands need, relative to the top of an installation. */
+export function listRunnerPrograms(architecture: string): readonly string[] {
   const programs = ['dshexec-serve', 'dsh-files', 'dsh-transport'];
-  return ['bin/dshexec', 'dist/digest', ...programs.map((name) => `dist/${architecture}/${name}`)];
+  return programs.map((name) => `dist/${architecture}/${name}`);
 }
 
 /** Opens a loop over the directories of `packaging/host/choose-prefix.sh`. */

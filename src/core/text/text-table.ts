@@ -1,9 +1,5 @@
-/**
- * Formats tables for the terminal. The libraries that this file uses are slow to load. The daemon
- * and the agent must therefore load this file with `import()`, or import only its types.
- */
-import stringWidth from 'string-width';
-import { table } from 'table';
+/** Formats tables for the terminal. */
+import stringWidth from 'fast-string-width';
 import { cleanText } from './clean-text.ts';
 
 /** A table column: its heading, and how to render a row's cell. */
@@ -53,18 +49,20 @@ export function formatTable<Row>(
     cells: [column.title, ...rows.map((row) => cleanText(column.text(row), Infinity))],
   }));
   const visible = output.columns === Infinity ? all : fitColumns(all, output.columns);
-  const body = rows.map((row, index) =>
-    visible.map(({ cells, color }) => paintCell(output, color?.(row), cells[index + 1]!)),
-  );
-
-  const text = table([visible.map(({ cells }) => cells[0]), ...body], {
-    columns: visible.map(({ isNumber }) => ({ alignment: isNumber ? 'right' : 'left' })),
-    columnDefault: { paddingLeft: 0, paddingRight: GAP_WIDTH },
-    drawHorizontalLine: () => false,
-    drawVerticalLine: () => false,
+  const padded = visible.map((column) => {
+    const width = widthOf(column);
+    return column.cells.map((cell, at) => {
+      const padding = ' '.repeat(width - stringWidth(cell));
+      const text = at === 0 ? cell : paintCell(output, column.color?.(rows[at - 1]!), cell);
+      return column.isNumber ? padding + text : text + padding;
+    });
   });
-  const [header, ...lines] = text.split('\n', rows.length + 1).map((line) => line.trimEnd());
-  return [output.paint('dim', header!), ...lines];
+  const formatLine = (at: number): string =>
+    padded
+      .map((cells) => cells[at])
+      .join(' '.repeat(GAP_WIDTH))
+      .trimEnd();
+  return [output.paint('dim', formatLine(0)), ...rows.map((_, at) => formatLine(at + 1))];
 }
 
 const GAP_WIDTH = 2;
@@ -93,7 +91,6 @@ function fitColumns<Column extends FilledColumn>(
 
   const leading = columns.map(({ column }) => column);
   const last = leading.pop()!;
-  // `table` cannot draw a column of width 0.
   if (widthLeftForLastColumn() < 1) return leading;
   return [
     ...leading,
@@ -109,19 +106,21 @@ function paintCell(output: OutputTarget, color: Color | undefined, text: string)
   return color === undefined || text === '' ? text : output.paint(color, text);
 }
 
-/**
- * Truncates a text to `columns` terminal columns, with an ellipsis if anything is cut. The `table`
- * library has a `truncate` option, but it counts characters, so double-width characters would
- * overflow.
- */
+/** Truncates a text to `columns` terminal columns, with an ellipsis if anything is cut. */
 export function truncateText(text: string, columns: number): string {
   if (stringWidth(text) <= columns) return text;
+  // Creating a segmenter takes longer than the rest of a table.
+  const characters = /^[ -~]*$/.test(text) ? text : segment(text);
   let prefix = '';
   let width = 0;
-  for (const { segment } of new Intl.Segmenter().segment(text)) {
-    width += stringWidth(segment);
+  for (const character of characters) {
+    width += stringWidth(character);
     if (width > columns - 1) break;
-    prefix += segment;
+    prefix += character;
   }
   return columns > 0 ? `${prefix}…` : '';
+}
+
+function segment(text: string): Iterable<string> {
+  return Iterator.from(new Intl.Segmenter().segment(text)).map((each) => each.segment);
 }

@@ -41,14 +41,6 @@ function defineHiddenCommands(program: Command): void {
       printLines(await listCandidates(kind));
     });
 
-  program
-    .command('__help', { hidden: true })
-    .argument('<PROGRAM>')
-    .action(async (name) => {
-      const { printHelp } = await import('../hints.ts');
-      printHelp(name);
-    });
-
   const mistakes = ['unknown-option', 'separated-value', 'not-found', 'unknown-node'] as const;
   program
     .command('__hint', { hidden: true })

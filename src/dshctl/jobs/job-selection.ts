@@ -11,6 +11,7 @@ import {
 import { formatId, type Job } from '../../core/detached/job.ts';
 import { isForeground } from '../../core/jobs/job-state.ts';
 import type { JobReport } from '../../core/wire/control-report.ts';
+import { findFirstJob, hasPart } from '../../handover/caller/records.ts';
 import { readUser } from '../../os/user.ts';
 import { isStandaloneHost } from './followed-jobs.ts';
 import { formatJobId, getIdPrefix, type JobId, parseJobId } from '../../core/detached/job-id.ts';
@@ -102,8 +103,10 @@ async function selectJob(
   if (named.length > 0) return chooseJob(word, named, ifAmbiguous);
 
   const [, node, name = ''] = NODE_AND_NAME_PATTERN.exec(word) ?? [];
+  // Once its snapshot is deleted, a job is one among all that its node has.
   const handedOver = findNamedJobs(jobs, name).filter(
-    ({ source }) => source && source.node === node,
+    (job) =>
+      job.source && job.source.node === node && hasPart(findFirstJob(formatId(job)), 'record'),
   );
   if (handedOver.length > 0) return chooseJob(name, handedOver, ifAmbiguous);
   if (node !== undefined && node === (await queryLocalNodeName())) {

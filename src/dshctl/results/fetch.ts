@@ -20,12 +20,7 @@ import {
   REPORT_DIRECTORY_NAME,
   saveReport,
 } from '../../handover/caller/report.ts';
-import {
-  findLostLink,
-  type JobResults,
-  listResults,
-  loadBase,
-} from '../../handover/caller/results.ts';
+import { type JobResults, listResults, loadBase } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { describeError } from '../../os/system-error.ts';
 import { findRemoteChanges, serializeBase } from '../../project/files/base.ts';
@@ -111,7 +106,7 @@ async function fetchJob(
   if (lacksCommits) printDiagnostic(commits.message);
   await saveReport(session, readRecord(id), tasks);
   const hasSkipped =
-    findLostLink(results) !== undefined ||
+    results.lostLink !== undefined ||
     steps.some(({ action }) => action === 'skip' || action === 'refuse');
   const isComplete = !lacksCommits && !hasSkipped && !(isFinal && hasDeferred(steps));
   return { ...summarize(readRecord(id), tasks), isComplete };

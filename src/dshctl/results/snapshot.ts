@@ -17,7 +17,7 @@ import {
   withRecord,
 } from '../../handover/caller/records.ts';
 import { listRemoteTasks } from '../../handover/caller/report.ts';
-import { findLostLink, listResults, loadBase } from '../../handover/caller/results.ts';
+import { listResults, loadBase } from '../../handover/caller/results.ts';
 import { type HandoverSession, withSession } from '../../handover/caller/session.ts';
 import { findRemoteChanges } from '../../project/files/base.ts';
 import type { Entry } from '../../project/files/entry.ts';
@@ -121,7 +121,7 @@ async function describeLoss(
   record: HandoverRecord,
 ): Promise<string | undefined> {
   const results = await listResults(session, record);
-  const link = findLostLink(results);
+  const link = results.lostLink;
   if (link) return `job ${record.id} has made the link ${link}, which cannot be fetched`;
   return (
     describeMissingFiles(record, results.entries) ?? (await checkCommits(session, record))?.message

@@ -148,7 +148,9 @@ function isJobSupervisor(candidate: HostProcess): boolean {
 }
 
 function isJobService(candidate: HostProcess): boolean {
-  return candidate.argv[2] === `${findInstallationRoot(candidate)}/dist/job-service.js`;
+  return (
+    candidate.argv[2]?.startsWith(`${findInstallationRoot(candidate)}/dist/job-service.`) ?? false
+  );
 }
 
 function isAgent(candidate: HostProcess): boolean {

@@ -31,6 +31,8 @@ export interface JobResults extends Omit<Source, 'changes' | 'removals'> {
    * result of that name is removed.
    */
   readonly skippedLinks: ReadonlyMap<string, string>;
+  /** One of those that is a result. */
+  readonly lostLink: string | undefined;
 }
 
 const digestsSchema = v.array(v.tuple([v.string(), v.string()]));
@@ -58,6 +60,7 @@ export async function listResults(
     root,
     entries: results.filter((entry) => !skippedLinks.has(entry.name)),
     skippedLinks,
+    lostLink: findLostLink(results, skippedLinks),
     removedNames: listRemoved(entries, submitted),
     lister: 'node',
     download: (names, to, bases) =>
@@ -123,11 +126,20 @@ function listSkippedLinks(root: string, entries: readonly Entry[]): Map<string, 
   return reasons;
 }
 
+/** Matches the target of the link that wandb puts into each run's directory. */
+const CACHED_LOG_PATTERN = /\/\.cache\/.*\.log$/;
+
 /** Returns a skipped link that is a result. Those of a virtualenv or a cache are not. */
-export function findLostLink({ entries, skippedLinks }: JobResults): string | undefined {
+function findLostLink(
+  entries: readonly Entry[],
+  skippedLinks: ReadonlyMap<string, string>,
+): string | undefined {
   const markers = entries.filter(({ name }) => MARKER_NAMES.includes(basename(name)));
   const marked = new Set(markers.map(({ name }) => dirname(name)));
-  return skippedLinks.keys().find((name) => !isDisposable(name, (each) => marked.has(each)));
+  return entries
+    .filter((entry) => entry.kind === 'link' && !CACHED_LOG_PATTERN.test(entry.text))
+    .map(({ name }) => name)
+    .find((name) => skippedLinks.has(name) && !isDisposable(name, (each) => marked.has(each)));
 }
 
 /** Returns the submitted files that are gone. A listing omits bytecode, and unreadable directories' contents. */

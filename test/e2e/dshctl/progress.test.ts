@@ -63,8 +63,8 @@ test('Ctrl-C interrupts dshctl while the spinner runs', async () => {
 
 test.each(['status', 'jobs'])('dshctl %s loads neither execa nor ora', async (command) => {
   // The launcher would hide NODE_DEBUG.
-  const script = `${projectDirectory}/dist/dshctl.js`;
-  const env = { NODE_DEBUG: 'esm', DSH_SOCKET: `${directory}/none` };
+  const script = `${projectDirectory}/dist/dshctl.cjs`;
+  const env = { NODE_DEBUG: 'module', DSH_SOCKET: `${directory}/none` };
   const { stderr } = await execa({ env, reject: false })`${process.execPath} ${script} ${command}`;
   expect(stderr).toContain('/chunks/');
   expect(stderr).not.toMatch(/chunks\/(?:execa|ora)/);

@@ -18,7 +18,7 @@ let lab: Lab;
 let screen: Screen;
 
 const isTop = (argv: readonly string[]): boolean =>
-  argv.some((arg) => arg.endsWith('/dshctl.js')) && argv.includes('top');
+  argv.some((arg) => arg.endsWith('/dshctl.cjs')) && argv.includes('top');
 
 describe('dshctl top', { tags: ['tmux'] }, () => {
   beforeAll(async () => {

@@ -111,7 +111,7 @@ describe('on a bare host', {
 
   test('the first command after an upgrade in place gets the new policy, and a running one finishes', async () => {
     const output = await run(`${installGlobally}; echo canary >~/.new-secret; tar -xf dsh.tgz
-      sed -i 's/ \\.vault-token/& .new-secret/' package/dist/agent.cjs; printf 0123456789ab >package/dist/digest
+      sed -i 's/ \\.vault-token/& .new-secret/' package/dist/chunks/*.cjs; printf 0123456789ab >package/dist/digest
       tar -czf new.tgz package; dsh -H h2 cat ~/.new-secret
       dsh -H h2 sh -c 'touch begun; until [ -e go ]; do sleep 0.1; done; echo finished' &
       until [ -e begun ]; do sleep 0.1; done; npm install -g --prefix . ./new.tgz >&2

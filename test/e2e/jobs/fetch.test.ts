@@ -220,12 +220,13 @@ db.close()`;
 
   test('keeps no outdated result under the name of a skipped link', async () => {
     const script = `finish 'touch a model; ln -s a latest'; dshctl fetch $job >&2
-      on_node 'ln -sf /tmp/model; ln -sf /tmp/model latest'; dshctl fetch $job >&2; dshctl clean $job >&2
+      on_node 'ln -sf /tmp/model; ln -sf /tmp/model latest'; dshctl fetch $job >&2 && exit 9
+      dshctl clean $job >&2 && exit 9; dshctl clean --force $job >&2
       label results ls $R; label removed ls ~/.local/state/dsh/handovers/$job/removed`;
     expect(parseLabels(await check(PROJECT + script))).toEqual({ results: 'a', removed: 'model' });
   });
 
-  test('only mentions a link that leaves the project', async () => {
+  test('only mentions a link to a log in a cache, as wandb makes one', async () => {
     const script = `finish 'touch result; ln -s ~/.cache/core.log debug.log'; dshctl fetch $job && dshctl clean $job`;
     const { status, stderr } = await run(PROJECT + script);
     expect({ status, skipped: listSkipped(stderr) }).toEqual({ status: 0, skipped: ['debug.log'] });

@@ -174,7 +174,7 @@ ${script}`);
     /** Each remote shell command has its own connection. */
     const noMount = (name: string) => `dsh --no-mount -H h2 -e 'ssh -o SetEnv=TEST=${name}'`;
 
-    test('as does --no-mount, which reads it once, whereas other commands never do', async () => {
+    test('as does --no-mount, which reads it for each command, whereas other commands never do', async () => {
       await installConda();
       await addToBashrc(PROFILE);
       const report = `--cpus 1 --sh 'python3; echo $HF_HOME $MINE $TMPDIR $OMP_NUM_THREADS $PYTHONPATH [$DSH_ARRAY_INDEX]; printf $BYTES | od -An -to1'`;
@@ -186,7 +186,7 @@ ${script}`);
       expect({ ...parseLabels(stdout), stderr }).toEqual({
         first: expected,
         second: expected,
-        logins: '1',
+        logins: '2',
         handedOver: expected,
         stderr: '',
       });

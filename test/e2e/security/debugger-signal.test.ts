@@ -60,16 +60,16 @@ function testOn(node: string): void {
 
   test.each([
     ['dsh --fallback=local true', 'agent.cjs'],
-    ['dshctl --version', 'dshctl.js'],
+    ['dshctl --version', 'dshctl.cjs'],
     ['dsh-classic --help', 'dsh-classic.js'],
-    ['../lib/dsh/bin/slurm/squeue', 'slurm.js'],
+    ['../lib/dsh/bin/slurm/squeue', 'slurm.cjs'],
     ['dshexec --probe', '-'],
   ])('%s keeps its inspector closed', async (line, script) => {
     expect((await run(line.split(' ')))[0]).toBe(`${script} closed\n`);
   });
 
   test('the job service keeps its inspector closed', async () => {
-    expect((await run(['dsh', '--detach', 'true']))[0]).toContain('job-service.js closed\n');
+    expect((await run(['dsh', '--detach', 'true']))[0]).toContain('job-service.cjs closed\n');
   });
 
   test('NODE_OPTIONS cannot open the inspector', async () => {

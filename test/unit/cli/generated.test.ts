@@ -9,7 +9,11 @@ import { formatConstants, formatControlProtocol } from '../../../tools/generate/
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { formatFieldDecoder, formatFieldEncoders } from '../../../tools/generate/c-fields.ts';
 import { formatFrames } from '../../../tools/generate/c-frames.ts';
-import { formatHelpHeader, formatOptionTable } from '../../../tools/generate/c-headers.ts';
+import {
+  formatClientHelpHeader,
+  formatHelpHeader,
+  formatOptionTable,
+} from '../../../tools/generate/c-headers.ts';
 import { updateManual } from '../../../tools/generate/manual.ts';
 import { formatReference } from '../../../tools/generate/reference.ts';
 import { formatCompletion } from '../../../src/cli/completion/script.ts';
@@ -19,6 +23,7 @@ import { dsh, dshClassic, dshctl, dshd, dshexec, programs } from './programs.ts'
 
 const generators: Readonly<Record<string, (current: string) => string>> = {
   'native/client/options/option-table.generated.h': () => formatOptionTable(dsh),
+  'native/client/options/help.generated.h': () => formatClientHelpHeader(dsh),
   'native/runner/help.generated.h': () => formatHelpHeader(dshexec),
   'native/common/constants.generated.h': formatConstants,
   'native/fs/server/protocol/control.generated.h': formatControlProtocol,

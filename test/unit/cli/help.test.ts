@@ -35,7 +35,7 @@ test.for(commands)(
 test.for(['sbatch', 'srun', 'squeue', 'scancel', 'sacct', 'sinfo', 'scontrol'])(
   'the help of %s fits in 80 columns and ends with examples',
   async (name) => {
-    const { stdout } = await execa('node', [`${projectDirectory}/dist/slurm.js`, name, '--help']);
+    const { stdout } = await execa('node', [`${projectDirectory}/dist/slurm.cjs`, name, '--help']);
     expectHelpStyle(`${stdout}\n`);
     await expect(`${stdout}\n`).toMatchFileSnapshot(`help/${name}.txt`);
   },

@@ -106,7 +106,7 @@ async function measureQueue(lab: Lab, store: string, submission: string) {
     expandSeconds: await timeSeconds(`${slurmDirectory}/squeue -r`),
   };
   const service = findByArguments(
-    (argv) => argv[2] === `${projectDirectory}/dist/job-service.js`,
+    (argv) => argv[2] === `${projectDirectory}/dist/job-service.cjs`,
   ).find(({ pid }) => readLink(`/proc/${pid}/cwd`)?.endsWith(`/jobs-${store}`));
   const residentMebibytes = readResidentMebibytes(service!.pid);
   await run(`${slurmDirectory}/scancel --me`);

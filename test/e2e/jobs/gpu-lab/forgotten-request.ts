@@ -60,7 +60,9 @@ export default function defineTests(lab: GpuLab): void {
     expect(await lab.check(`dsh -q -H h1 --gpus 1 --sh '${inner}'`)).toBe('0\n1');
     await lab.setGpus('h1', { user: 'ben' });
     expect(await lab.check(`dsh -q -H h1 --sh '${inner}'`)).toBe('-1\n1');
-    expect(await lab.check(`dsh -q -H h1 dsh -q -H anna@h2 ${SHOW}`)).toBe('all');
+    expect(
+      await lab.check(`dshctl trust anna@h2 >&2; dsh -q -H h1 dsh -q -H anna@h2 ${SHOW}`),
+    ).toBe('all');
   });
 
   test('a long command that sees no GPU gets a notice, but a short one does not', async () => {

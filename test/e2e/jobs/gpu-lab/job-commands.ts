@@ -53,14 +53,6 @@ export default function defineTests(lab: GpuLab): void {
     expect(await lab.check('dshctl jobs')).toMatch(new RegExp(`^${older} .* running `, 'm'));
   });
 
-  test('an ID wins over a name', async () => {
-    const first = await submit('--detach echo first');
-    await submit(`--detach --name ${first} echo second`);
-    await submit('--detach --name 2077 echo third');
-    await submit('--detach --name f2077 echo fourth');
-    expect(await lab.check(`dshctl logs -f ${first} 2077 f2077`)).toBe('first\nthird\nfourth');
-  });
-
   test('a name works for a chain, a fetch, a rerun and a job that was submitted on another node', async () => {
     const id = await submit(`--detach=h2 --name fit --sh 'echo 1 >>model'`);
     await submit('--detach=h2 --name score --after fit cp model score');

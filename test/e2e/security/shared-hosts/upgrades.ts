@@ -42,7 +42,7 @@ export default function testUpgrades(hosts: BareHosts): void {
   test.for(['dsh --detach true >/dev/null', 'dshctl jobs >/dev/null'])(
     'services whose programs are deleted give way to an older installation after %s',
     async (command) => {
-      await hosts.check(`${OWN}; dshctl up h2; ${buildNewVersion}; sed -i 's/ .new-secret//' new/dist/agent.cjs
+      await hosts.check(`${OWN}; dshctl up h2; ${buildNewVersion}; sed -i 's/ .new-secret//' new/dist/chunks/*.cjs
         PATH=~/new/bin:$PATH; ${submitJobs}; rm -r new`);
       const output = await hosts.check(`${OWN}; ${command}; dsh -H h2 hostname; touch go
         wait_for grep -rqs pending /var/tmp/dsh-$UID/jobs/logs/2; dshctl logs 1`);

@@ -11,7 +11,7 @@ test('a bug is logged with its stack, and an expected failure is not', () => {
   const directory = `/var/tmp/dsh-${process.getuid!()}/jobs-${store}`;
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const send = (op: string, ...args: unknown[]): string =>
-    spawnSync(process.execPath, [`${projectDirectory}/dist/dshctl.js`, '__handover'], {
+    spawnSync(process.execPath, [`${projectDirectory}/dist/dshctl.cjs`, '__handover'], {
       input: `${JSON.stringify(greeting)}\n${JSON.stringify({ op, args })}\n`,
       env: { ...process.env, DSH_JOB_STORE: store },
       encoding: 'utf8',
@@ -33,7 +33,7 @@ test.each([
   const lines = [...first, { op: 'identify', args: [[]] }].map(
     (each) => `${JSON.stringify(each)}\n`,
   );
-  const argv = [`${projectDirectory}/dist/dshctl.js`, '__handover'];
+  const argv = [`${projectDirectory}/dist/dshctl.cjs`, '__handover'];
   expect(
     spawnSync(process.execPath, argv, { input: lines.join(''), encoding: 'utf8' }),
   ).toMatchObject({

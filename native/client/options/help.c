@@ -1,0 +1,34 @@
+/* Prints the help of the client's three names. */
+#include "help.h"
+
+#include <errno.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "diagnostic.h"
+#include "help.generated.h"
+
+/* Failure is ignored, because dsh's part of the help is useful even if make is not installed. */
+static void print_make_help(void)
+{
+	pid_t make;
+	if (posix_spawnp(&make, "make", NULL, NULL, (char *[]){"make", "--help", NULL}, environ) == 0)
+		waitpid(make, NULL, 0);
+}
+
+void print_help(const char *program)
+{
+	const char *text = strcmp(program, "dsh") == 0 ? DSH_HELP : BUILD_HELP;
+	if (strcmp(program, "dsh-make") == 0) {
+		print_make_help();
+		text = MAKE_HELP;
+	}
+	if (fputs(text, stdout) >= 0 && fflush(stdout) == 0)
+		exit(0);
+	print_diagnostic("cannot write to standard output: %s", strerror(errno));
+	exit(1);
+}
