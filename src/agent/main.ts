@@ -1,9 +1,4 @@
-/**
- * The agent's entry point: `node agent.cjs --agent SOCKET`. The agent is bundled as a separate
- * program in a single CommonJS file, because the user waits while the agent starts. When it was
- * split into a dozen files and loaded after the client's code, it took 20 ms longer to start (2 x
- * AMD EPYC, Node.js 20.20, 2026-11-25).
- */
+/** The agent's entry point: `node agent.cjs --agent SOCKET`. */
 import { writeSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 import { AGENT_NAME } from '../core/names.ts';

@@ -1,4 +1,5 @@
 /** Requests a node for a command from dshd. `without-daemon.ts` covers what dshd cannot place. */
+import { formatDecision } from '../../core/placement/decision-table.ts';
 import type { Gpu } from '../../core/gpus.ts';
 import { formatResourceLock } from '../../core/state/resource-locks.ts';
 import type { BuildProfile } from '../../core/wire/build-profile.ts';
@@ -280,13 +281,5 @@ async function explain(
 ): Promise<readonly string[]> {
   const reply = await link.explain(job).catch(() => undefined);
   if (reply?.op !== 'explained') return [];
-  // Import the table library lazily, because only `dsh -vv` needs it and it would slow down the
-  // agent's start. The import fails if dsh was rebuilt since the agent started, but the command
-  // already has a node and should still run.
-  const table = await import('../../core/placement/decision-table.ts').catch(() => undefined);
-  return (
-    table?.formatDecision(reply.decision, undefined, detachedId) ?? [
-      'cannot explain the choice; reinstall dsh',
-    ]
-  );
+  return formatDecision(reply.decision, undefined, detachedId);
 }

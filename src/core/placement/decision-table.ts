@@ -1,7 +1,4 @@
-/**
- * Formats a placement decision as text. It is separate from `explain.ts`, so that dshd does not
- * load the table library.
- */
+/** Formats a placement decision as text. */
 import { formatTable, type OutputTarget } from '../text/text-table.ts';
 import type { DecisionReport } from '../wire/control-report.ts';
 import { shortlistColumns, summarizeDecision } from './explain.ts';

@@ -208,8 +208,9 @@ async function waitRemote(
   timeoutMs: number,
 ): Promise<ResultsById> {
   const { ids, source } = group;
-  if (stepMs === Infinity)
+  if (stepMs === Infinity) {
     return assignResults(ids, await queryJobsOn(group, ['wait'], waitResultSchema));
+  }
   // The node enforces the timeout, but during an outage its response would wait for the whole lease.
   const overdue = AbortSignal.timeout(
     Math.min(Math.ceil(timeoutMs) + REMOTE_GRACE_MS, TIMER_MS_MAX),

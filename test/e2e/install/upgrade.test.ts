@@ -4,7 +4,7 @@
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { machine } from 'node:os';
 import { basename } from 'node:path';
@@ -92,20 +92,6 @@ test('an upgrade retains the version of a client whose agent has another version
 test('an upgrade retains the version of a background daemon', async () => {
   const pid = await run('dshd', ['-b', '-p', ...daemonArguments(lab.directory, lab.host('h1'))]);
   await expectRetainedUntil(() => process.kill(Number(pid)));
-});
-
-test('dsh -vv still runs its command if the code that explains the placement was removed', async () => {
-  const chunk = `${installation.rootOf(version)}/dist/chunks/decision-table.cjs`;
-  const socket = `${directory}/verbose-agent.sock`;
-  const pid = await run('dshd', ['-b', '-p', ...daemonArguments(lab.directory, lab.host('h1'))]);
-  renameSync(chunk, `${chunk}.old`);
-  const output = await run('dsh', ['-vv', '--fallback=fail', 'echo', 'ran'], { DSH_AGENT: socket });
-  renameSync(`${chunk}.old`, chunk);
-  await expectRetainedUntil(() => {
-    killAgents(socket);
-    process.kill(Number(pid));
-  });
-  expect(output).toBe('ran\n');
 });
 
 test("an upgrade retains the version of a runner, even another user's if it is run as root", async () => {

@@ -152,7 +152,7 @@ const step = fc.record({
   plans: fc.boolean(),
 });
 
-test('after any changes, the candidates are those that a reading of the whole queue finds', () => {
+test('after any changes, the candidates are those that a reading of the whole queue finds', async () => {
   const property = fc.property(
     fc.array(jobShape, { minLength: 1, maxLength: 8 }),
     fc.array(step, { maxLength: 60, size: 'max' }),
@@ -175,7 +175,7 @@ test('after any changes, the candidates are those that a reading of the whole qu
       }
     },
   );
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 /** A model of the rules in the manual, for queues that are shorter than the limits on candidates. */
