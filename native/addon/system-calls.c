@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/inotify.h>
 #include <sys/mman.h>
@@ -63,15 +64,25 @@ static napi_value create_socket_pair(napi_env env, napi_callback_info call)
 	                                                                       : create_pair(env, ends);
 }
 
-static napi_value create_shared_hashes(napi_env env, napi_callback_info call)
+static napi_value create_shared_memory(napi_env env, napi_callback_info call)
 {
 	(void)call;
-	int table = memfd_create("dsh-hashes", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-	int inotify = fcntl(table, F_ADD_SEALS, F_SEAL_SHRINK) < 0 ? -1 : inotify_init1(IN_CLOEXEC);
-	if (inotify >= 0)
-		return create_pair(env, (int[]){table, inotify});
-	close_descriptor(&table);
-	return NULL;
+	int memory = memfd_create("dsh-shared", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+	if (fcntl(memory, F_ADD_SEALS, F_SEAL_SHRINK) < 0)
+		close_descriptor(&memory);
+	return to_result(env, memory);
+}
+
+static napi_value create_inotify(napi_env env, napi_callback_info call)
+{
+	(void)call;
+	return to_result(env, inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
+}
+
+static napi_value create_eventfd(napi_env env, napi_callback_info call)
+{
+	(void)call;
+	return to_result(env, eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
 }
 
 static napi_value receive_descriptor(napi_env env, napi_callback_info call)
@@ -184,7 +195,9 @@ static void export_function(napi_env env, napi_value exports, const char *name, 
 __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_env env, napi_value exports)
 {
 	export_function(env, exports, "createSocketPair", create_socket_pair);
-	export_function(env, exports, "createSharedHashes", create_shared_hashes);
+	export_function(env, exports, "createSharedMemory", create_shared_memory);
+	export_function(env, exports, "createInotify", create_inotify);
+	export_function(env, exports, "createEventfd", create_eventfd);
 	export_function(env, exports, "receiveDescriptor", receive_descriptor);
 	export_function(env, exports, "sendDescriptor", send_descriptor);
 	export_function(env, exports, "accept", accept_connection);

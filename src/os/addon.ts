@@ -7,8 +7,10 @@ import { findNativeProgram } from './native-programs.ts';
  */
 export interface Addon {
   createSocketPair(): [number, number] | undefined;
-  /** Creates the descriptors that native/fs/server/operations/file-blocks.c describes. */
-  createSharedHashes(): [table: number, inotify: number] | undefined;
+  /** Creates an empty file in memory that is sealed against shrinking. */
+  createSharedMemory(): number | undefined;
+  createInotify(): number | undefined;
+  createEventfd(): number | undefined;
   sendDescriptor(socket: number, message: Uint8Array, descriptor: number): 1 | undefined;
   receiveDescriptor(
     socket: number,

@@ -22,6 +22,7 @@ import { emptyDigest, reconcile, buildDigests } from '../load/reconcile.ts';
 import {
   drawPeers,
   fanOut,
+  listTunnelPeers,
   dropTimeoutMs,
   updateLateness,
   pickReportsToRelay,
@@ -145,7 +146,10 @@ function sendStatePackets(context: Context, relayedReportCount: number): void {
   const reports = packReports(state.table, relayedNodes, nowMs, ownReport);
   const digests = buildDigests(state.jobs);
 
-  const recipients = new Set(drawPeers(state, fanOut(state), context.random));
+  const recipients = new Set([
+    ...drawPeers(state, fanOut(state), context.random),
+    ...listTunnelPeers(state),
+  ]);
   for (const nodeIndex of recipients) {
     const { id } = state.roster.nodes[nodeIndex]!;
     sendState(context, id, reports, digests.get(id));

@@ -115,6 +115,17 @@ export function drawPeers(
 }
 
 /**
+ * Returns the indexes of the peers that get a packet on every tick, besides those whose turn it is.
+ * Behind a firewall, a node reaches only the few that have opened a tunnel to it. Nobody relays its
+ * reports to them, and in a large cluster their turn comes too seldom to keep it eligible for jobs.
+ */
+export function listTunnelPeers({ roster, routeOf }: DaemonState): number[] {
+  if (!routeOf || roster.nodes.length - 1 <= FAN_OUT_MAX) return [];
+  const indexes = roster.nodes.flatMap(({ id }, index) => (routeOf(id) === 'ssh' ? [index] : []));
+  return indexes.length <= FAN_OUT_MAX ? indexes : [];
+}
+
+/**
  * Picks up to `count` reports to relay, and returns the indexes of their nodes. Most are the newest
  * reports, which keeps the peers' report tables fresh. The rest are picked round-robin, so that no
  * node is omitted forever.

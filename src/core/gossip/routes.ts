@@ -4,12 +4,8 @@ import type { Route } from '../wire/node-status.ts';
 import { FAN_OUT_MAX, USABLE_TICKS } from './peers.ts';
 import { TICK_MS } from '../state/report-table.ts';
 
-/**
- * The most peers with which tunnels are used. The limit has two reasons. Each peer needs its own
- * ssh process. Also, in a larger cluster, each peer sends its report to this daemon so rarely that
- * the peer would not stay eligible for jobs.
- */
-const TUNNEL_PEERS_MAX = USABLE_TICKS * FAN_OUT_MAX;
+/** The most peers with which tunnels are used, because each needs its own ssh process. */
+const TUNNEL_PEERS_MAX = 320;
 
 /**
  * How long a command waits for tunnels to open. Commands wait for the first tunnel attempt to each

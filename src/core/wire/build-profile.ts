@@ -13,7 +13,7 @@ export type BuildActivity = Pick<
 >;
 
 /** The most entries in `recipesByNode`. */
-export const RECIPE_NODES_MAX = 32;
+export const RECIPE_NODES_MAX = WARM_NODES_MAX;
 
 /** The schema of `BuildProfile`. */
 export const buildProfileSchema = v.object({

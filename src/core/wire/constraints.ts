@@ -19,7 +19,7 @@ export const CPUS_MAX = 4096;
 const PARENT_ID_CHARACTERS_MAX = 64;
 const NODE_NAMES_MAX = 4096;
 /** The most warm nodes that a request lists. Any others count as cold. */
-export const WARM_NODES_MAX = 200;
+export const WARM_NODES_MAX = 512;
 
 /** The schema of a CPU request, which may be fractional or 0. */
 export const cpusSchema = v.pipe(v.number(), v.minValue(0), v.maxValue(CPUS_MAX));

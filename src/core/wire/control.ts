@@ -20,7 +20,7 @@ import type { NodeStatus } from './node-status.ts';
 import { lockGrantSchema } from './allocation.ts';
 
 /** The maximum length of a request line. */
-export const CONTROL_REQUEST_BYTES_MAX = 65_536;
+export const CONTROL_REQUEST_BYTES_MAX = 262_144;
 /**
  * The maximum length of a response line. It is enough for the node list of the largest allowed
  * cluster, and for the longest job list.

@@ -9,10 +9,12 @@
 #include "map.h"
 #include "server/runtime/filesystem.h"
 
-/* The inotify(7) instance that all workers share, because a user may have only a few. */
+/* This server's view of the inotify(7) instance of its group (watch-group.h). */
 struct inotify_instance {
-	/* The descriptor, or -1 while none is available. The remote kernel may then cache nothing. */
-	int descriptor;
+	/* The position of the next event in the group's log. */
+	uint64_t log_position;
+	/* The watch descriptors that belong to directories. */
+	struct map directories;
 	/* The struct filesystem that owns each watch descriptor. */
 	struct map owners;
 	/* The number of events that have been queued for workers. */

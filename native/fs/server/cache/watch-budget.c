@@ -2,16 +2,16 @@
  * Bounds inotify(7) usage. All file servers of a user together take at most half of the user's instances and
  * watches, their "share", so that editors can still watch files.
  *
- * A server's "limit" is what the others leave of three quarters of the share, but at least an equal part of it.
- * The last quarter lets a new server start at once, while the others shrink to their new limits.
+ * A watch group's "limit" is what the user's other groups leave of three quarters of the share, but at least an equal
+ * part of it. The last quarter lets a new group, or a member with few watches, start at once, while the others shrink.
  *
- * Near its limit, a server drops some of its file watches. It cannot drop the watch of a directory, because it
- * would have to invalidate the entries, which detaches mounts and breaks getcwd(3). Instead the remote kernel
- * evicts the dentries that no process uses, and the watches go with the inodes. Whatever gets no watch is served
- * without caching.
+ * Near the limit, the members with the most watches drop some of their file watches. They cannot drop the watch of a
+ * directory, because they would have to invalidate the entries, which detaches mounts and breaks getcwd(3). Instead the
+ * remote kernel evicts the dentries that no process uses, and the watches go with the inodes. Whatever gets no watch is
+ * served without caching.
  *
- * The ledger (runtime/ledger.h) lists the user's file servers that have an inotify instance. The length of each
- * entry is the number of watches that its server has claimed.
+ * The ledger (runtime/ledger.h) lists the user's groups that have an inotify instance. The length of each entry is the
+ * number of watches that its group has claimed.
  */
 #include "watch-budget.h"
 
@@ -22,9 +22,10 @@
 
 #include "clock.h"
 #include "descriptors.h"
+#include "holder-table.h"
 #include "server/runtime/ledger.h"
 
-/* The distance between two entries. An entry locks one byte for the server, and one for each watch. */
+/* The distance between two entries. An entry locks one byte for the group, and one for each watch. */
 static const off_t entry_bytes = (off_t)1 << 32;
 
 enum {
@@ -46,54 +47,66 @@ enum {
 	PRUNE_PAUSE_MS_MAX = 32 * 1000,
 };
 
+/* What the members of a group share. It is read without the lock only for estimates. */
+struct group_usage {
+	bool has_entry;
+	/* The offset of the group's entry in the ledger. */
+	off_t entry;
+	atomic_size_t member_count;
+	/* The watches in use, and the sums of the members' counts, in which a shared watch appears several times. */
+	atomic_size_t counts[WATCH_KIND_COUNT];
+	size_t held_counts[WATCH_KIND_COUNT];
+	/* The watches that the ledger records for the group, never fewer than those in use. */
+	size_t claim;
+	/* How many watches the group should have at most, given the claims of the others, and how many it may have. */
+	atomic_size_t limit;
+	size_t ceiling;
+};
+
 /* The sum of several entries. */
 struct ledger_total {
-	size_t server_count;
+	size_t group_count;
 	size_t watch_count;
 };
 
-/* Adds the other servers' entries between two offsets. The kernel returns any one, which splits the range. */
-static void add_entries(const struct ledger *ledger, off_t start, off_t end, struct ledger_total *total)
+/* Adds the other groups' entries between two offsets. The kernel returns any one, which splits the range. */
+static void add_entries(int ledger, off_t start, off_t end, struct ledger_total *total)
 {
 	struct ledger_range found;
-	while (start < end &&
-	       find_ledger_entry(ledger->directory, (struct ledger_range){start, end}, &found)) {
-		total->server_count += 1;
+	while (start < end && find_ledger_entry(ledger, (struct ledger_range){start, end}, &found)) {
+		total->group_count += 1;
 		total->watch_count += (size_t)(found.end - found.start) - 1;
 		add_entries(ledger, start, found.start, total);
 		start = found.end;
 	}
 }
 
-/* Adds an entry that claims no watches. Returns false if there are `servers_max` entries already. */
-static bool ledger_join(struct ledger *ledger, size_t servers_max)
+/* Adds an entry that claims no watches. Returns false if there are `groups_max` entries already. */
+static bool ledger_join(int ledger, off_t *entry, size_t groups_max)
 {
-	for (size_t i = 0; i < servers_max; i += 1) {
+	for (size_t i = 0; i < groups_max; i += 1) {
 		struct ledger_total rivals = {0};
-		ledger->entry = (off_t)i * entry_bytes;
-		if (!add_ledger_entry(ledger->directory,
-		                      (struct ledger_range){ledger->entry, ledger->entry + 1}))
+		*entry = (off_t)i * entry_bytes;
+		if (!add_ledger_entry(ledger, (struct ledger_range){*entry, *entry + 1}))
 			return false;
-		add_entries(ledger, ledger->entry, ledger->entry + 1, &rivals);
-		if (rivals.server_count == 0)
+		add_entries(ledger, *entry, *entry + 1, &rivals);
+		if (rivals.group_count == 0)
 			return true;
-		remove_ledger_entry(ledger->directory,
-		                    (struct ledger_range){ledger->entry, ledger->entry + 1});
+		remove_ledger_entry(ledger, (struct ledger_range){*entry, *entry + 1});
 	}
 	return false;
 }
 
-/* Changes this server's claim. Returns false if the kernel is out of locks. */
-static bool ledger_claim(const struct ledger *ledger, size_t watch_count)
+/* Changes the group's claim. Returns false if the kernel is out of locks. */
+static bool ledger_claim(int ledger, off_t entry, size_t watch_count)
 {
-	off_t end = ledger->entry + 1 + (off_t)watch_count;
-	return add_ledger_entry(ledger->directory, (struct ledger_range){ledger->entry, end}) &&
-	       remove_ledger_entry(ledger->directory,
-	                           (struct ledger_range){end, ledger->entry + entry_bytes});
+	off_t end = entry + 1 + (off_t)watch_count;
+	return add_ledger_entry(ledger, (struct ledger_range){entry, end}) &&
+	       remove_ledger_entry(ledger, (struct ledger_range){end, entry + entry_bytes});
 }
 
-/* Adds up the entries of all other servers. */
-static struct ledger_total ledger_sum_others(const struct ledger *ledger)
+/* Adds up the entries of all other groups. */
+static struct ledger_total ledger_sum_others(int ledger)
 {
 	struct ledger_total total = {0};
 	add_entries(ledger, 0, LEDGER_PID_NAMES_START, &total);
@@ -125,49 +138,83 @@ static size_t read_share(const char *resource, unsigned fallback)
 	return MIN(system_limit, namespace_limit) / 2;
 }
 
-void init_watch_budget(struct watch_budget *budget)
+void init_watch_budget(struct watch_budget *budget, struct watch_group *group)
 {
+	budget->group = group;
 	budget->instance_share = read_share("instances", 128);
-	budget->watch_share = read_share("watches", 8192);
-	budget->ledger.directory = open_ledger();
+	budget->watch_share = MIN(read_share("watches", 8192), GROUP_WATCHES_MAX);
+	group->usage->member_count += 1;
+}
+
+void end_watch_budget(struct watch_budget *budget)
+{
+	budget->group->usage->member_count -= 1;
 }
 
 bool reserve_instance(struct watch_budget *budget)
 {
-	return budget->has_joined =
-	               budget->has_joined || ledger_join(&budget->ledger, budget->instance_share);
+	struct watch_group *group = budget->group;
+	lock_watch_group(group);
+	bool has_entry = group->usage->has_entry ||
+	                 ledger_join(group->ledger, &group->usage->entry, budget->instance_share);
+	group->usage->has_entry = has_entry;
+	unlock_watch_group(group);
+	return has_entry;
 }
 
-/* Recomputes the limit and the claim from what the other servers have claimed. */
-static void update_claim(struct watch_budget *budget)
+static size_t add_up(const atomic_size_t counts[WATCH_KIND_COUNT])
 {
-	struct ledger_total others = ledger_sum_others(&budget->ledger);
-	size_t pool = budget->watch_share / 4 * 3;
-	budget->limit = MIN(MAX(pool / (others.server_count + 1), remainder_of(pool, others.watch_count)),
-	                    remainder_of(budget->watch_share, others.watch_count));
-	/* A server above its limit keeps some spare watches while it shrinks, for the files that are read. */
-	size_t wanted = MAX(MIN(budget->count + budget->count / 4 + SPARE_WATCHES, budget->limit),
-	                    MIN(budget->count + SPARE_WATCHES, budget->claim));
-	if (wanted == budget->claim)
+	return counts[WATCH_FILE] + counts[WATCH_DIRECTORY];
+}
+
+/* Returns true if this server has clearly fewer watches of a kind than the average member. */
+static bool is_modest(const struct watch_budget *budget, enum watch_kind kind)
+{
+	const struct group_usage *usage = budget->group->usage;
+	return budget->counts[kind] * usage->member_count < usage->held_counts[kind] / 8 * 7;
+}
+
+/* Returns up to how many watches of the group this server may add one of a kind. */
+static size_t get_allowance(const struct watch_budget *budget, enum watch_kind kind)
+{
+	return is_modest(budget, kind) ? budget->group->usage->ceiling : budget->group->usage->limit;
+}
+
+/* Recomputes the limit and the claim from what the other groups have claimed. */
+static void update_claim(struct watch_budget *budget, enum watch_kind kind)
+{
+	struct group_usage *usage = budget->group->usage;
+	int ledger = budget->group->ledger;
+	if (!usage->has_entry)
 		return;
-	/* Check after claiming, so that two servers cannot both take the remainder. */
-	if (ledger_claim(&budget->ledger, wanted) &&
-	    (wanted < budget->claim ||
-	     wanted + ledger_sum_others(&budget->ledger).watch_count <= budget->watch_share))
-		budget->claim = wanted;
+	struct ledger_total others = ledger_sum_others(ledger);
+	size_t pool = budget->watch_share / 4 * 3, count = add_up(usage->counts);
+	usage->ceiling = remainder_of(budget->watch_share, others.watch_count);
+	usage->limit = MIN(MAX(pool / (others.group_count + 1), remainder_of(pool, others.watch_count)),
+	                   usage->ceiling);
+	/* A group above its limit keeps some spare watches while it shrinks, for the files that are read. */
+	size_t wanted = MAX(MIN(count + count / 4 + SPARE_WATCHES, get_allowance(budget, kind)),
+	                    MIN(count + SPARE_WATCHES, usage->claim));
+	if (wanted == usage->claim)
+		return;
+	/* Check after claiming, so that two groups cannot both take the remainder. */
+	if (ledger_claim(ledger, usage->entry, wanted) &&
+	    (wanted < usage->claim || wanted + ledger_sum_others(ledger).watch_count <= budget->watch_share))
+		usage->claim = wanted;
 	else
-		ledger_claim(&budget->ledger, budget->claim);
+		ledger_claim(ledger, usage->entry, usage->claim);
 }
 
 /* Returns the limit on directory watches. It leaves a quarter to files, whose watches can always be made room for. */
-static size_t directory_limit(const struct watch_budget *budget)
+static size_t get_directory_limit(const struct watch_budget *budget)
 {
-	return budget->limit / 4 * 3;
+	return get_allowance(budget, WATCH_DIRECTORY) / 4 * 3;
 }
 
-static bool is_nearly_full(const struct watch_budget *budget)
+static bool should_evict(const struct watch_budget *budget)
 {
-	return budget->count > budget->limit / 8 * 7;
+	const struct group_usage *usage = budget->group->usage;
+	return add_up(usage->counts) > usage->limit / 8 * 7 && !is_modest(budget, WATCH_FILE);
 }
 
 /* Returns true if the node may be asked to prune now, and starts the next pause if so. */
@@ -186,52 +233,46 @@ static bool take_prune_turn(struct watch_budget *budget)
 
 bool update_watch_budget(struct watch_budget *budget, struct watch_pressure *pressure)
 {
-	pthread_mutex_lock(&budget->lock);
-	update_claim(budget);
-	pressure->should_evict = is_nearly_full(budget);
-	bool has_excess_directories = budget->directory_count > directory_limit(budget);
+	lock_watch_group(budget->group);
+	update_claim(budget, WATCH_FILE);
+	pressure->should_evict = should_evict(budget);
+	bool has_excess_directories =
+		budget->group->usage->counts[WATCH_DIRECTORY] > get_directory_limit(budget);
 	pressure->should_prune = has_excess_directories && take_prune_turn(budget);
-	pthread_mutex_unlock(&budget->lock);
+	unlock_watch_group(budget->group);
 	return !pressure->should_evict && !has_excess_directories;
 }
 
-bool reserve_watch(struct watch_budget *budget, bool is_directory, struct watch_pressure *pressure)
+bool reserve_watch(struct watch_budget *budget, enum watch_kind kind, bool is_new,
+                   struct watch_pressure *pressure)
 {
-	pthread_mutex_lock(&budget->lock);
-	if (budget->count == budget->claim && budget->claim < budget->limit)
-		update_claim(budget);
-	bool is_granted = budget->count < budget->claim &&
-	                  (!is_directory || budget->directory_count < directory_limit(budget));
-	budget->count += is_granted;
-	budget->directory_count += is_granted && is_directory;
-	pressure->should_evict = is_nearly_full(budget);
-	pressure->should_prune = is_directory && budget->directory_count > 0 &&
-	                         budget->directory_count >= directory_limit(budget) && !is_granted &&
+	struct group_usage *usage = budget->group->usage;
+	if (is_new && add_up(usage->counts) >= usage->claim && usage->claim < get_allowance(budget, kind))
+		update_claim(budget, kind);
+	bool lacks_directories =
+		is_new && kind == WATCH_DIRECTORY && usage->counts[kind] >= get_directory_limit(budget);
+	bool is_granted = !is_new || (add_up(usage->counts) < usage->claim && !lacks_directories);
+	usage->counts[kind] += is_granted && is_new;
+	usage->held_counts[kind] += is_granted;
+	budget->counts[kind] += is_granted;
+	pressure->should_evict = should_evict(budget);
+	pressure->should_prune = lacks_directories && budget->counts[kind] > 0 && !is_modest(budget, kind) &&
 	                         take_prune_turn(budget);
-	pthread_mutex_unlock(&budget->lock);
 	return is_granted;
 }
 
-bool has_spare_watches(struct watch_budget *budget)
+bool has_spare_watches(const struct watch_budget *budget)
 {
-	pthread_mutex_lock(&budget->lock);
-	bool has_spare = budget->count + MAX(budget->limit / 2, DEMAND_WATCHES_MIN) < budget->limit;
-	pthread_mutex_unlock(&budget->lock);
-	return has_spare;
+	const struct group_usage *usage = budget->group->usage;
+	size_t count = add_up(budget->counts), limit = usage->limit, member_count = usage->member_count;
+	size_t others = remainder_of(add_up(usage->counts), count);
+	size_t own_limit = MAX(limit / MAX(member_count, 1), remainder_of(limit, others));
+	return count + MAX(own_limit / 2, DEMAND_WATCHES_MIN) < own_limit;
 }
 
-size_t count_file_watches(struct watch_budget *budget)
+void release_watch(struct watch_budget *budget, enum watch_kind kind, bool is_last)
 {
-	pthread_mutex_lock(&budget->lock);
-	size_t count = budget->count - budget->directory_count;
-	pthread_mutex_unlock(&budget->lock);
-	return count;
-}
-
-void release_watch(struct watch_budget *budget, bool is_directory)
-{
-	pthread_mutex_lock(&budget->lock);
-	budget->count -= 1;
-	budget->directory_count -= is_directory;
-	pthread_mutex_unlock(&budget->lock);
+	budget->group->usage->counts[kind] -= is_last;
+	budget->group->usage->held_counts[kind] -= 1;
+	budget->counts[kind] -= 1;
 }

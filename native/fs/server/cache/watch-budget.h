@@ -2,35 +2,24 @@
 #ifndef DSH_SERVER_WATCH_BUDGET_H
 #define DSH_SERVER_WATCH_BUDGET_H
 
-#include <pthread.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/types.h>
 
-/* One file server's view of the ledger. */
-struct ledger {
-	/* A descriptor for the directory, or -1. */
-	int directory;
-	/* The offset of this server's entry. */
-	off_t entry;
-};
+#include "watch-group.h"
 
-/* This server's part of the user's inotify(7) limits. */
+/* The kinds of watches, which are given up in different ways. */
+enum watch_kind { WATCH_FILE, WATCH_DIRECTORY, WATCH_KIND_COUNT };
+
+/* This server's part of the user's inotify(7) limits. The group's lock guards it. */
 struct watch_budget {
-	pthread_mutex_t lock;
-	struct ledger ledger;
-	bool has_joined;
+	struct watch_group *group;
 	/* What all of the user's file servers may use together. */
 	size_t instance_share;
 	size_t watch_share;
-	/* The watches in use, and how many of them are on directories. */
-	size_t count;
-	size_t directory_count;
-	/* The watches that the ledger records for this server, never fewer than `count`. */
-	size_t claim;
-	/* How many watches this server should have at most, given the claims of the others. */
-	size_t limit;
+	/* The watches that this server holds, whether or not others do too. */
+	atomic_size_t counts[WATCH_KIND_COUNT];
 	/* The earliest time for the next prune, and the pause that leads up to it. */
 	int64_t next_prune_ms;
 	int64_t prune_pause_ms;
@@ -44,19 +33,23 @@ struct watch_pressure {
 	bool should_prune;
 };
 
-/* Reads the user's inotify limits, and opens the ledger. */
-void init_watch_budget(struct watch_budget *budget);
-/* Returns true if this server may have an inotify instance. Only the main thread may call this function. */
+/* Reads the user's inotify limits, and counts this server among the members of its group. */
+void init_watch_budget(struct watch_budget *budget, struct watch_group *group);
+/* Returns true if the group may use an inotify instance. */
 bool reserve_instance(struct watch_budget *budget);
-/* Adapts the limit to the user's other file servers. Returns false if this server has too many watches. */
+/* Adapts the limit to the user's other groups. Returns false if this server has too many watches. */
 bool update_watch_budget(struct watch_budget *budget, struct watch_pressure *pressure);
-/* Counts one more watch. Returns false if there is no room for it now. */
-bool reserve_watch(struct watch_budget *budget, bool is_directory, struct watch_pressure *pressure);
 /* Returns true if at least half of the watches are free, and plenty, so that files may be watched before they are needed. */
-bool has_spare_watches(struct watch_budget *budget);
-/* Returns the number of this server's watches on anything but directories. */
-size_t count_file_watches(struct watch_budget *budget);
-/* Undoes a successful reserve_watch. */
-void release_watch(struct watch_budget *budget, bool is_directory);
+bool has_spare_watches(const struct watch_budget *budget);
+
+/* The callers of the remaining functions must have locked the group. */
+
+/* Counts one more watch. Returns false if it is new to the group, and there is no room for it now. */
+bool reserve_watch(struct watch_budget *budget, enum watch_kind kind, bool is_new,
+                   struct watch_pressure *pressure);
+/* Undoes a successful reserve_watch. `is_last` says that no other member holds the watch. */
+void release_watch(struct watch_budget *budget, enum watch_kind kind, bool is_last);
+/* Stops counting this server among the members. */
+void end_watch_budget(struct watch_budget *budget);
 
 #endif

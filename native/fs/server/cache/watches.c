@@ -1,6 +1,7 @@
 /* Adds and removes the watches of inodes, and gives watches up when the budget requires it. */
 #include "watches.h"
 
+#include <errno.h>
 #include <string.h>
 #include <sys/inotify.h>
 
@@ -12,11 +13,12 @@
 #include "server/inodes/paths.h"
 #include "server/protocol/id-map.h"
 #include "server/runtime/mailbox.h"
+#include "shared-watches.h"
 #include "watch-budget.h"
 
 enum {
-	WATCH_MASK = IN_ATTRIB | IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVED_FROM |
-	             IN_MOVED_TO | IN_MASK_ADD,
+	WATCH_MASK =
+		IN_ATTRIB | IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVED_FROM | IN_MOVED_TO,
 };
 
 /*
@@ -34,29 +36,6 @@ static bool take_over_watch(struct filesystem *fs, int watch)
 	return true;
 }
 
-/* Adds an inotify watch for `path`, after reserve_watch. Returns its descriptor, or -1 if no new watch is available. */
-static int add_watch(struct filesystem *fs, const char *path, bool reports_opens)
-{
-	struct inotify_instance *inotify = fs->server->inotify;
-	int watch = inotify_add_watch(inotify->descriptor, path, WATCH_MASK | (reports_opens ? IN_OPEN : 0));
-	if (watch < 0)
-		return -1;
-	if (take_over_watch(fs, watch))
-		return add_watch(fs, path, reports_opens);
-	pthread_mutex_lock(&fs->server->lock);
-	/*
-	 * If a directory is mounted twice, it has two inodes, and inotify returns the same watch descriptor for
-	 * both. Only the first inode can use that descriptor.
-	 */
-	bool is_new = map_get(&inotify->owners, (uint64_t)watch) == NULL;
-	if (is_new) {
-		map_put(&inotify->owners, (uint64_t)watch, fs);
-		fs->events->watch_count += 1;
-	}
-	pthread_mutex_unlock(&fs->server->lock);
-	return is_new ? watch : -1;
-}
-
 /*
  * Starts the evictions and the prune that `pressure` calls for. Eviction is a task of its own, because a request in
  * progress relies on the watches that it has seen.
@@ -68,6 +47,58 @@ static void free_watches(struct server *server, struct watch_pressure pressure)
 			post_call(fs, fs->watches->run_eviction, "", 0);
 	if (pressure.should_prune)
 		request_prune(server);
+}
+
+static enum watch_kind get_watch_kind(const struct inode *inode)
+{
+	return S_ISDIR(inode->status.stx_mode) ? WATCH_DIRECTORY : WATCH_FILE;
+}
+
+/* Makes a filesystem the owner of a watch. */
+static enum hold_result own_watch(struct filesystem *fs, const struct watch_candidate *candidate,
+                                  struct watch_pressure *pressure)
+{
+	struct inotify_instance *inotify = fs->server->inotify;
+	uint64_t watch = (uint64_t)candidate->watch;
+	pthread_mutex_lock(&fs->server->lock);
+	/*
+	 * If a directory is mounted twice, it has two inodes, and inotify returns the same watch descriptor for
+	 * both. Only the first inode can use that descriptor.
+	 */
+	bool is_taken = map_get(&inotify->owners, watch) != NULL;
+	enum hold_result result =
+		is_taken ? WATCH_REFUSED : hold_watch(fs->server->watch_budget, candidate, pressure);
+	if (result == WATCH_HELD) {
+		map_put(&inotify->owners, watch, fs);
+		if (candidate->kind == WATCH_DIRECTORY)
+			map_put(&inotify->directories, watch, fs);
+		fs->events->watch_count += 1;
+	}
+	pthread_mutex_unlock(&fs->server->lock);
+	if (result == WATCH_REFUSED && !is_taken && candidate->kind == WATCH_DIRECTORY)
+		fs->server->lacks_watches = true;
+	return result;
+}
+
+/* Adds an inotify watch for `path`. Returns its descriptor, or -1 if no new watch is available. */
+static int add_watch(struct filesystem *fs, const char *path, uint32_t mask, enum watch_kind kind)
+{
+	for (;;) {
+		struct watch_candidate candidate =
+			find_watch(fs->server->watch_budget->group, path, mask, kind);
+		if (candidate.watch < 0) {
+			if (errno == ENOSPC || errno == EBADF)
+				fs->server->lacks_watches = true;
+			return -1;
+		}
+		if (take_over_watch(fs, candidate.watch))
+			continue;
+		struct watch_pressure pressure = {0};
+		enum hold_result result = own_watch(fs, &candidate, &pressure);
+		free_watches(fs->server, pressure);
+		if (result != WATCH_REMOVED)
+			return result == WATCH_HELD ? candidate.watch : -1;
+	}
 }
 
 /*
@@ -93,21 +124,13 @@ static bool add_inode_watch(struct filesystem *fs, struct inode *inode, bool rep
 	if (inode->is_autofs ||
 	    (!is_on_watched_filesystem(inode) && mount_kind_of_path(link.text) != MOUNT_LOCAL))
 		return false;
-	bool is_directory = S_ISDIR(inode->status.stx_mode);
-	struct watch_pressure pressure;
-	bool is_reserved = reserve_watch(fs->server->watch_budget, is_directory, &pressure);
-	free_watches(fs->server, pressure);
-	if (!is_reserved)
+	enum watch_kind kind = get_watch_kind(inode);
+	inode->watch.id = add_watch(fs, link.text, WATCH_MASK | (reports_opens ? IN_OPEN : 0), kind);
+	inode->watch.may_have_writer = reports_opens && inode->watch.id >= 0;
+	if (inode->watch.id < 0)
 		return false;
-	inode->watch.may_have_writer = reports_opens;
-	inode->watch.id = add_watch(fs, link.text, inode->watch.may_have_writer);
-	if (inode->watch.id < 0) {
-		release_watch(fs->server->watch_budget, is_directory);
-		inode->watch.may_have_writer = false;
-		return false;
-	}
 	map_put(&fs->watches->inodes, (uint64_t)inode->watch.id, inode);
-	fs->watches->file_count += !is_directory;
+	fs->watches->file_count += kind == WATCH_FILE;
 	return true;
 }
 
@@ -116,8 +139,7 @@ bool watch_inode(struct filesystem *fs, struct inode *inode)
 	if (inode->watch.id < 0)
 		return add_inode_watch(fs, inode, can_detect_writers(fs, inode));
 	if (inode->watch.is_passive && can_detect_writers(fs, inode)) {
-		inotify_add_watch(fs->server->inotify->descriptor, proc_fd_path(inode).text,
-		                  WATCH_MASK | IN_OPEN);
+		find_watch(fs->server->watch_budget->group, proc_fd_path(inode).text, IN_OPEN, WATCH_FILE);
 		inode->watch.may_have_writer = true;
 	}
 	inode->watch.is_passive = false;
@@ -141,20 +163,20 @@ void unwatch_inode(struct filesystem *fs, struct inode *inode)
 	if (inode->watch.id < 0)
 		return;
 	map_remove(&fs->watches->inodes, (uint64_t)inode->watch.id);
-	/* The kernel may have removed the watch already. */
-	inotify_rm_watch(fs->server->inotify->descriptor, inode->watch.id);
 	fs->watches->removal_count += 1;
 	pthread_mutex_lock(&fs->server->lock);
+	lock_watch_group(fs->server->watch_budget->group);
+	drop_shared_watch(fs->server->watch_budget, inode->watch.id, get_watch_kind(inode));
+	unlock_watch_group(fs->server->watch_budget->group);
 	map_remove(&fs->server->inotify->owners, (uint64_t)inode->watch.id);
+	map_remove(&fs->server->inotify->directories, (uint64_t)inode->watch.id);
 	fs->events->watch_count -= 1;
 	pthread_mutex_unlock(&fs->server->lock);
 	revoke_listing(fs, inode);
 	map_remove(&fs->watches->suspects, inode->nodeid);
 	inode->watch.may_have_writer = inode->watch.is_passive = false;
 	inode->watch.id = -1;
-	bool is_directory = S_ISDIR(inode->status.stx_mode);
-	release_watch(fs->server->watch_budget, is_directory);
-	fs->watches->file_count -= !is_directory;
+	fs->watches->file_count -= get_watch_kind(inode) == WATCH_FILE;
 }
 
 void warn_watcher(struct filesystem *fs, uint32_t command_id)
@@ -164,6 +186,15 @@ void warn_watcher(struct filesystem *fs, uint32_t command_id)
 		notify_command(command, "some changes to the files that this command watches cannot be "
 		                        "reported to it; configure it to poll, or run it without dsh");
 	release_command(command);
+}
+
+void report_watch_limit(struct server *server, const struct command *command)
+{
+	if (server->lacks_watches && command->is_running &&
+	    !atomic_exchange(&server->has_reported_watch_limit, true))
+		notify_command(command,
+		               "some local files are not cached on this node, which makes commands slower; "
+		               "raise fs.inotify.max_user_watches and max_user_instances");
 }
 
 void warn_watchers(struct filesystem *fs, const struct inode *inode)
@@ -215,13 +246,31 @@ bool may_gain_links(const struct filesystem *fs, const struct inode *inode)
 
 bool balance_watches(struct server *server)
 {
-	struct inotify_instance *inotify = server->inotify;
+	struct watch_group *group = server->watch_budget->group;
 	struct watch_pressure pressure = {0};
 	pthread_mutex_lock(&server->lock);
-	if (inotify->descriptor < 0 && reserve_instance(server->watch_budget))
-		inotify->descriptor = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	if (reserve_instance(server->watch_budget) && group->inotify < 0)
+		group->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	pthread_mutex_unlock(&server->lock);
-	bool is_balanced = inotify->descriptor < 0 || update_watch_budget(server->watch_budget, &pressure);
+	bool is_balanced = group->inotify < 0 || update_watch_budget(server->watch_budget, &pressure);
 	free_watches(server, pressure);
 	return is_balanced;
+}
+
+void leave_watch_group(struct server *server)
+{
+	struct watch_budget *budget = server->watch_budget;
+	if (budget->group->memory < 0)
+		return;
+	pthread_mutex_lock(&server->lock);
+	lock_watch_group(budget->group);
+	const struct map *owners = &server->inotify->owners;
+	for (size_t i = 0; i < owners->capacity; i += 1) {
+		const struct map_slot *slot = &owners->slots[i];
+		bool is_directory = map_get(&server->inotify->directories, slot->key) != NULL;
+		if (slot->value != NULL)
+			drop_shared_watch(budget, (int)slot->key,
+			                  is_directory ? WATCH_DIRECTORY : WATCH_FILE);
+	}
+	end_watch_budget(budget);
 }

@@ -2,6 +2,7 @@
 #ifndef DSH_SERVER_WATCHES_H
 #define DSH_SERVER_WATCHES_H
 
+#include "server/commands/commands.h"
 #include "server/inodes/inode.h"
 #include "server/runtime/filesystem.h"
 #include "server/runtime/mailbox.h"
@@ -36,6 +37,8 @@ void restore_watch(struct filesystem *fs, struct inode *inode);
 void unwatch_inode(struct filesystem *fs, struct inode *inode);
 /* Tells a command, at most once, that its file watcher misses changes. */
 void warn_watcher(struct filesystem *fs, uint32_t command_id);
+/* Tells one command of this server if the user's inotify limits keep files from being cached. */
+void report_watch_limit(struct server *server, const struct command *command);
 /* Calls warn_watcher for each command that watches the inode. */
 void warn_watchers(struct filesystem *fs, const struct inode *inode);
 /* Drops a file from the remote cache, and removes its watch. */
@@ -56,5 +59,7 @@ bool may_gain_links(const struct filesystem *fs, const struct inode *inode);
  * false if this server still has too many watches.
  */
 bool balance_watches(struct server *server);
+/* Gives up all watches. It keeps the locks, so that no worker acts without its watches: the process must exit next. */
+void leave_watch_group(struct server *server);
 
 #endif

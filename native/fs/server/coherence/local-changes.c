@@ -302,7 +302,9 @@ static void handle_event(struct filesystem *fs, const struct inotify_event *even
 		return;
 	}
 	if (event->mask == IN_OPEN) {
-		record_open_event(fs, inode);
+		/* Another member of the watch group may have asked for these. */
+		if (!inode->watch.is_passive && can_detect_writers(fs, inode))
+			record_open_event(fs, inode);
 		return;
 	}
 	const char *name = event->len > 0 ? event->name : "";

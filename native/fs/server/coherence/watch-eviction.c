@@ -119,7 +119,7 @@ void run_watch_eviction(struct filesystem *fs, void *unused)
 	handle_local_changes(fs);
 	size_t count = fs->watches->file_count;
 	/* A data set on one disk must not take the last watches of the programs on another. */
-	if (count >= count_file_watches(fs->server->watch_budget) / fs->server->worker_count) {
+	if (count >= fs->server->watch_budget->counts[WATCH_FILE] / fs->server->worker_count) {
 		struct candidate *candidates = rank_candidates(fs->watches);
 		for (size_t i = 0; i < count / 4; i += 1) {
 			drop_watch(fs, candidates[i].inode);

@@ -59,7 +59,7 @@ static const uint32_t allowed_calls[] = {
 	/* Descriptors. */
 	SYS_read, SYS_write, SYS_readv, SYS_writev, SYS_pread64, SYS_pwrite64, SYS_preadv, SYS_pwritev,
 	SYS_preadv2, SYS_pwritev2, SYS_lseek, SYS_close, NR_CLOSE_RANGE, SYS_dup, SYS_dup3,
-	SYS_flock, SYS_ppoll, SYS_pipe2, SYS_eventfd2, SYS_signalfd4, SYS_fsync, SYS_fdatasync, SYS_syncfs, SYS_sync,
+	SYS_flock, SYS_ppoll, SYS_epoll_pwait, SYS_pipe2, SYS_eventfd2, SYS_signalfd4, SYS_fsync, SYS_fdatasync, SYS_syncfs, SYS_sync,
 	SYS_ftruncate, SYS_fallocate, SYS_inotify_init1, SYS_inotify_add_watch, SYS_inotify_rm_watch,
 	/* Files. */
 	SYS_openat, NR_OPENAT2, SYS_statx, SYS_fstat, SYS_newfstatat, SYS_statfs, SYS_fstatfs, SYS_getdents64,

@@ -16,6 +16,9 @@ struct server {
 	bool is_for_recipes;
 	/* True while none of the user's processes runs in the mount. */
 	atomic_bool is_suspended;
+	/* True if something has gone uncached because of the user's inotify limits, and once a command has been told. */
+	atomic_bool lacks_watches;
+	atomic_bool has_reported_watch_limit;
 	/* True while a control command waits for workers, which must then report their progress. */
 	atomic_bool has_barriers;
 	/* The number of MESSAGE_PROGRAM_CHANGED that the remote node has yet to respond to. */

@@ -14,6 +14,7 @@
 #include "journal-requests.h"
 #include "server/access/policy-control.h"
 #include "server/cache/invalidation.h"
+#include "server/cache/watches.h"
 #include "server/coherence/eviction.h"
 #include "server/coherence/local-changes.h"
 #include "server/commands/commands.h"
@@ -195,6 +196,7 @@ bool dispatch_request(struct filesystem *fs, struct request *request, struct dec
 	int error = in->error != 0 ? in->error : run_if_admitted(fs, request, in);
 	if (error == SUSPENDED)
 		return false;
+	report_watch_limit(fs->server, request->command);
 	bool is_denied = error == EACCES || error == EPERM || error == EROFS;
 	if (is_denied && !stop_refused_recipe(fs, request, in, error))
 		report_refusal(fs, request->command);

@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -23,6 +24,7 @@
 #include "server/access/pid-names.h"
 #include "server/access/policy-control.h"
 #include "server/access/temporary-directories.h"
+#include "server/cache/event-log.h"
 #include "server/cache/event-queue.h"
 #include "server/cache/watch-budget.h"
 #include "server/cache/watches.h"
@@ -61,6 +63,8 @@ enum {
 	 * deleted files.
 	 */
 	IDLE_PERIODIC_WORK_MS = 5 * 1000,
+	/* How long the mount is unused before its thousands of descriptors are closed. */
+	IDLE_DESCRIPTORS_MS = 10 * 1000,
 	/* How long the exit may wait for fences. */
 	EXIT_TIMEOUT_MS = 1000,
 };
@@ -79,8 +83,8 @@ static struct server shared_state = {
 	.ids = &(struct id_map){0},
 	.output = &(struct output){.lock = BRIEF_LOCK, .can_send = PTHREAD_COND_INITIALIZER},
 	.commands = &(struct command_table){.lock = BRIEF_LOCK},
-	.inotify = &(struct inotify_instance){.descriptor = -1},
-	.watch_budget = &(struct watch_budget){.lock = BRIEF_LOCK},
+	.inotify = &(struct inotify_instance){0},
+	.watch_budget = &(struct watch_budget){0},
 	.mounts = &(struct mounts){0},
 	.mount_points = &(struct mount_points){.is_watching = false},
 	.descriptor_limits = &(struct descriptor_limits){0},
@@ -89,6 +93,8 @@ static struct server shared_state = {
 	.failed_writes = &(struct failed_writes){.lock = BRIEF_LOCK},
 };
 
+static struct watch_group watch_group = {.lock = BRIEF_LOCK};
+
 /* The state of the event loop. */
 struct session {
 	struct server *server;
@@ -96,7 +102,11 @@ struct session {
 	bool has_hello;
 	/* A descriptor for mountinfo, on which poll(2) reports mounts and unmounts. */
 	int mountinfo;
+	/* An epoll(7) instance that reports each ring of the watch group's bell, or -1. */
+	int bell_listener;
 	int64_t next_periodic_work_ms;
+	/* When the descriptors are closed if the mount stays unused. */
+	int64_t idle_deadline_ms;
 	/* False while this server is giving up watches. */
 	bool is_balanced;
 	int64_t next_event_batch_ms;
@@ -146,6 +156,16 @@ static bool on_message(void *receiver, const struct message *message, const void
 	}
 }
 
+static void close_descriptors_if_idle(struct session *session)
+{
+	if (!session->server->is_suspended) {
+		session->idle_deadline_ms = now_ms() + IDLE_DESCRIPTORS_MS;
+	} else if (now_ms() >= session->idle_deadline_ms) {
+		empty_descriptor_caches(session->server);
+		session->idle_deadline_ms = NEVER;
+	}
+}
+
 static void run_periodic_work_if_due(struct session *session)
 {
 	if (now_ms() < session->next_periodic_work_ms)
@@ -179,7 +199,7 @@ static bool wakes_for_events(const struct server *server)
 
 static bool poll_once(struct session *session)
 {
-	enum { FROM_AGENT, FROM_NODE, TO_NODE, INOTIFY, MOUNT_TABLE, WAKEUP, COUNT };
+	enum { FROM_AGENT, FROM_NODE, TO_NODE, INOTIFY, BELL, MOUNT_TABLE, WAKEUP, COUNT };
 	struct server *server = session->server;
 	struct wire *wire = &server->output->wire;
 	int batch_ms = wakes_for_events(server) ? ms_until(session->next_event_batch_ms) : -1;
@@ -189,7 +209,8 @@ static bool poll_once(struct session *session)
 	                       .events = POLLIN},
 		[TO_NODE] = {.fd = has_queued_messages(server->output) ? wire->output : -1,
 	                     .events = POLLOUT},
-		[INOTIFY] = {.fd = batch_ms == 0 ? server->inotify->descriptor : -1, .events = POLLIN},
+		[INOTIFY] = {.fd = batch_ms == 0 ? watch_group.inotify : -1, .events = POLLIN},
+		[BELL] = {.fd = batch_ms == 0 ? session->bell_listener : -1, .events = POLLIN},
 		[MOUNT_TABLE] = {.fd = session->mountinfo, .events = POLLPRI},
 		[WAKEUP] = {.fd = server->wakeup, .events = POLLIN},
 	};
@@ -201,20 +222,32 @@ static bool poll_once(struct session *session)
 		return errno == EINTR;
 	if (watched[WAKEUP].revents)
 		eventfd_read(server->wakeup, &(eventfd_t){0});
+	if (watched[BELL].revents)
+		epoll_pwait(session->bell_listener, &(struct epoll_event){0}, 1, 0, NULL);
+	bool has_events = watched[INOTIFY].revents || watched[BELL].revents;
 	/* An earlier IN_UNMOUNT must not retire a disk that has been mounted again. */
-	if (watched[INOTIFY].revents || watched[MOUNT_TABLE].revents)
+	if (has_events || watched[MOUNT_TABLE].revents)
 		distribute_events(server);
 	if (watched[MOUNT_TABLE].revents)
 		read_mount_table(server);
 	/* A request often causes events, which its worker reads at once. */
-	if (watched[INOTIFY].revents || (watched[FROM_NODE].revents && batch_ms == 0))
+	if (has_events || (watched[FROM_NODE].revents && batch_ms == 0))
 		session->next_event_batch_ms = now_ms() + EVENT_BATCH_MS;
 	if ((watched[FROM_NODE].revents && !(wire_fill(wire) && wire_dispatch(wire, on_message, session))) ||
 	    (watched[FROM_AGENT].revents && !read_control_commands(&session->control)))
 		return false;
 	complete_waits(session);
 	run_periodic_work_if_due(session);
+	close_descriptors_if_idle(session);
 	return flush_messages(server->output);
+}
+
+/* Nobody reads the bell, so only an edge-triggered wait tells one ring from the next. */
+static int listen_to_bell(int bell)
+{
+	int listener = bell < 0 ? -1 : epoll_create1(EPOLL_CLOEXEC);
+	epoll_ctl(listener, EPOLL_CTL_ADD, bell, &(struct epoll_event){.events = EPOLLIN | EPOLLET});
+	return listener;
 }
 
 /* Sets up the state that all threads share. Returns 0 or an errno value. */
@@ -227,7 +260,8 @@ static int init_server(struct server *server, int shell_socket, const char *home
 	if (server->wakeup < 0)
 		return errno;
 	begin_command(server->commands, 0, 0, false);
-	init_watch_budget(server->watch_budget);
+	init_watch_budget(server->watch_budget, &watch_group);
+	server->inotify->log_position = get_log_end(&watch_group);
 	balance_watches(server);
 	init_pid_names(server->pid_names);
 	resolve_temporary_directories();
@@ -262,8 +296,10 @@ int run_server(char *const argv[], bool is_for_recipes)
 		.server = &shared_state, .control.server = &shared_state, .barrier_deadline_ms = NEVER};
 	signal(SIGPIPE, SIG_IGN);
 	session.server->is_for_recipes = is_for_recipes;
-	session.mountinfo = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
 	bound_sockets_init();
+	int error = join_watch_group(&watch_group);
+	session.bell_listener = listen_to_bell(watch_group.bell);
+	session.mountinfo = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
 	int shell_socket = start_remote_shell(argv + 1);
 	umask(0);
 	/* Let the kernel reap children. */
@@ -272,7 +308,8 @@ int run_server(char *const argv[], bool is_for_recipes)
 	signal(SIGIO, SIG_IGN);
 	/* A write beyond RLIMIT_FSIZE must fail only its own command. */
 	signal(SIGXFSZ, SIG_IGN);
-	int error = shell_socket < 0 ? errno : init_server(session.server, shell_socket, argv[0]);
+	if (error == 0)
+		error = shell_socket < 0 ? errno : init_server(session.server, shell_socket, argv[0]);
 	if (error != 0) {
 		print_diagnostic("cannot serve files: %s", strerror(error));
 		return 1;
@@ -281,6 +318,7 @@ int run_server(char *const argv[], bool is_for_recipes)
 	while (poll_once(&session))
 		continue;
 	fence_all_commands(session.server);
-	/* Skip cleanup, because the kernel frees everything faster. */
+	leave_watch_group(session.server);
+	/* Skip other cleanup, because the kernel frees everything faster. */
 	_exit(0);
 }

@@ -128,18 +128,35 @@ void hold_disk(struct server *server, const char *path)
 	pthread_mutex_unlock(&server->lock);
 }
 
-void release_if_unused(struct filesystem *fs)
+/* Closes the inodes that are not being written: all of them, or those that keep a mount busy needlessly. */
+static void release_inodes(struct filesystem *fs, bool releases_all)
 {
-	if (fs->descriptors->is_in_use || !fs->descriptors->has_releasable_inodes)
-		return;
 	while (fs->inodes->open_programs.count > 0)
 		lru_move(fs->inodes->open_programs.first, &fs->inodes->open_inodes);
 	for (struct inode *inode = fs->inodes->open_inodes.first, *next; inode != NULL; inode = next) {
 		next = inode->lru.link.next;
-		if (is_released_when_idle(fs, inode))
+		if (releases_all || is_released_when_idle(fs, inode))
 			evict(fs->inodes, inode);
 	}
 	fs->descriptors->has_releasable_inodes = false;
+}
+
+void release_if_unused(struct filesystem *fs)
+{
+	if (!fs->descriptors->is_in_use && fs->descriptors->has_releasable_inodes)
+		release_inodes(fs, false);
+}
+
+static void run_release_all(struct filesystem *fs, void *unused)
+{
+	(void)unused;
+	if (fs->server->is_suspended && !fs->descriptors->is_in_use && fs->blocking_call->start_ms == 0)
+		release_inodes(fs, true);
+}
+
+void empty_descriptor_caches(struct server *server)
+{
+	post_call_to_all(server, run_release_all, "", 0);
 }
 
 static void run_release(struct filesystem *fs, void *unused)

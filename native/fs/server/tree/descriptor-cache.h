@@ -54,6 +54,8 @@ void hold_disk(struct server *server, const char *path);
  * Inodes on the mounts of `/` and of the home directory stay open.
  */
 void release_if_unused(struct filesystem *fs);
+/* Makes all workers close what they can, unless a command has started meanwhile. */
+void empty_descriptor_caches(struct server *server);
 /* Ends a command's use of all filesystems, and asks the workers of the unused ones to close their inodes. */
 void release_descriptors(struct server *server, uint32_t command_id, int64_t deadline_ms);
 /* Returns true if every worker has done so, except those that have missed a deadline. */

@@ -20,6 +20,7 @@ import { createLineSplitter } from '../../../os/streams/line-splitter.ts';
 import { createLineWriter } from '../../../os/streams/line-writer.ts';
 import { succeedsWithin } from '../../timeout.ts';
 import { spawnWithPipes } from '../../transport/ssh.ts';
+import { acquireSharedDescriptors } from './shared-descriptors.ts';
 
 /** Something that the file server reports about a command. */
 export interface FileEvent {
@@ -57,9 +58,6 @@ export interface FileServer {
 
 const LINE_BYTES_MAX = 16_384;
 
-/** The descriptors through which all file servers share the hashes of system files. */
-let sharedHashes: readonly number[] | undefined;
-
 /**
  * Starts the file server and resolves when the remote node has mounted the remote filesystem.
  *
@@ -70,12 +68,14 @@ export async function startFileServer(
   timeoutMs: number,
 ): Promise<FileServer> {
   const socketChannel = openSocketChannel();
-  sharedHashes ??= tryLoadAddon()?.createSharedHashes();
-  const extra = socketChannel ? [socketChannel.serverEnd, ...(sharedHashes ?? [])] : [];
+  const shared = socketChannel && acquireSharedDescriptors(tryLoadAddon()!);
+  const extra = shared ? [socketChannel.serverEnd, ...shared.descriptors] : [];
   const child = await spawnWithPipes(argv, process.env, ...extra).catch((error) => {
     socketChannel?.close();
+    shared?.release(false);
     throw error;
   });
+  child.once('exit', (status) => shared?.release(status !== 0));
   child.once('close', () => socketChannel?.close());
 
   const exited = rejectOnExit(child);

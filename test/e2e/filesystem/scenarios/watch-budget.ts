@@ -9,7 +9,10 @@ const limits = '/proc/sys/user/max_inotify';
 
 /** Defines the tests. */
 export default function testWatchBudget(lab: ScenarioLab): void {
-  const run = (script: string) => lab.runThroughDsh(`${functions}\n${script}`, { user: 'ben' });
+  async function run(script: string): Promise<string> {
+    const output = await lab.runThroughDsh(`${functions}\n${script}`, { user: 'ben' });
+    return output.replaceAll(/^dsh: .*raise fs\.inotify.*\n/gm, '');
+  }
 
   beforeAll(() =>
     lab.runAsRoot(
@@ -68,13 +71,13 @@ for i in range(200):
     },
   );
 
-  test('a server without an instance is correct, and takes over from one that crashes', async () => {
+  test('a server beyond the instances is correct, says so once, and takes over from one that crashes', async () => {
     const script = `via a true; first=$(servers); via b true; via c true
-      for text in one two; do echo $text >file; via d cat file; done; instances | wc -l
-      kill -KILL $first
+      for text in one two; do echo $text >file; via d cat file; done 2>notices; grep -c max_user_instances notices
+      watches | grep -c "$(inode_of file)"; kill -KILL $first
       has_taken_over() { via d cat file >/dev/null; watches | grep -q "$(inode_of file)"; }
-      wait_for has_taken_over; instances | wc -l`;
-    expect(await run(script)).toBe('one\ntwo\n3\n3\n');
+      wait_for has_taken_over`;
+    expect(await run(script)).toBe('one\ntwo\n1\n0\n');
   });
 }
 

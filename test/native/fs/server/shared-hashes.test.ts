@@ -44,7 +44,7 @@ describe('the hashes of system files', { tags: ['root', 'python3'] }, () => {
     return () => void mapper.kill();
   });
   beforeEach(() => {
-    sharedHashes = addon.exports.createSharedHashes()!;
+    sharedHashes = [addon.exports.createSharedMemory()!, addon.exports.createInotify()!];
     return () => sharedHashes.forEach((each) => fs.closeSync(each));
   });
 

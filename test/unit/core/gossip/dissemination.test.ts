@@ -42,6 +42,19 @@ describe('a large cluster', () => {
     expect(Math.max(...sizes)).toBeLessThanOrEqual(1354);
   });
 
+  it('keeps 200 nodes eligible that reach only one, through its tunnels', () => {
+    const cluster = createVirtualCluster({ nodes: names(201) });
+    cluster.shouldDrop = (from, to) => from !== 'n1' && to !== 'n1';
+    for (const [name, state] of cluster.states) {
+      const routeOf = (id: number) => (name === 'n1' || id === nodeId('n1') ? 'ssh' : 'none');
+      Object.assign(state, { routeOf });
+    }
+    cluster.run(4 * TICK_MS);
+    const { table } = cluster.states.get('n1')!;
+    const ages = names(200).map((_, index) => ageOf(table, index + 1, cluster.nowMs()));
+    expect(Math.max(...ages)).toBeLessThanOrEqual(2 * TICK_MS);
+  });
+
   it('drops a dead node and lists it again after it restarts', () => {
     const cluster = createVirtualCluster({ nodes: names(40) });
     cluster.run(4 * TICK_MS);
