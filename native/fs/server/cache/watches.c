@@ -190,7 +190,7 @@ void warn_watcher(struct filesystem *fs, uint32_t command_id)
 
 void report_watch_limit(struct server *server, const struct command *command)
 {
-	if (server->lacks_watches && command->is_running &&
+	if (server->lacks_watches && command->id != 0 && command->is_running &&
 	    !atomic_exchange(&server->has_reported_watch_limit, true))
 		notify_command(command,
 		               "some local files are not cached on this node, which makes commands slower; "

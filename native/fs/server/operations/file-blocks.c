@@ -145,6 +145,7 @@ int send_blocks(struct filesystem *fs, struct inode *inode, int descriptor, cons
 	uint32_t count = MIN(MAX(in->hash_count, in->content_count), TURN_BLOCKS);
 	uint8_t hashes[TURN_BLOCKS * HASH_BYTES + PATH_MAX];
 	int version = get_shared_version(fs, inode);
+	size_t hashed_bytes = 0;
 	for (size_t i = 0; i < count; i += 1) {
 		uint8_t *content = (uint8_t *)fs->response + i * BLOCK_BYTES;
 		uint8_t *hash = i < in->hash_count ? hashes + i * HASH_BYTES : NULL;
@@ -152,10 +153,12 @@ int send_blocks(struct filesystem *fs, struct inode *inode, int descriptor, cons
 		bool is_shared = version >= 0 && hash != NULL;
 		int error = is_shared ? hash_once(inode, descriptor, index, content, hash, version) : 0;
 		if (error == 0 && (!is_shared || i < in->content_count))
-			error = read_block(inode, descriptor, index, content, is_shared ? NULL : hash);
+			error = read_block(inode, descriptor, index, content, NULL);
 		if (error != 0)
 			return error;
+		hashed_bytes += hash != NULL && !is_shared ? get_block_length(blocks.file_bytes, index) : 0;
 	}
+	hash_each(fs->response, hashed_bytes, BLOCK_BYTES, hashes);
 	push_attributes_after_read(fs, inode, descriptor);
 	blocks.count = MIN(in->hash_count, count);
 	if (blocks.count > 0 || count == 0)
