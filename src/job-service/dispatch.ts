@@ -127,7 +127,9 @@ async function requestNode(
   dispatch: Dispatch,
 ): Promise<void> {
   function update(link: DaemonLink, job: number, fields: Partial<Dispatch>): void {
-    Object.assign(dispatch, fields, { release: () => link.notify({ op: 'finished', job }) });
+    const release = (): void =>
+      link.notify({ op: 'finished', job, detached: formatTaskId(candidate) });
+    Object.assign(dispatch, fields, { release });
     if (service.dispatches.get(candidate.task.number) !== dispatch) dispatch.release!();
     service.wake();
   }

@@ -88,13 +88,19 @@ export function finishJob(
   context: Context,
   client: number,
   job: number,
-  { outcome, pid, keepsReservation }: Partial<Extract<ControlRequest, { op: 'finished' }>> = {},
+  {
+    outcome,
+    pid,
+    keepsReservation,
+    detached,
+  }: Partial<Extract<ControlRequest, { op: 'finished' }>> = {},
 ): void {
   const placed = ownedJob(context, client, job);
   if (!placed) {
     withdrawJob(context, client, job);
     return;
   }
+  if (detached !== undefined && detached !== placed.provisional?.label.detached) return;
   const { state, nowMs } = context;
   if (pid !== undefined) {
     state.clients.get(client)?.unreachable.delete(placed.node);

@@ -21,6 +21,7 @@ import {
 import { explainJob } from './explain-job.ts';
 import { buildJobList } from './job-list.ts';
 import { tryHandover } from './provisional-jobs.ts';
+import { tryRefillSlot } from './slots.ts';
 
 type RequestOf<Op extends ControlRequest['op']> = Extract<ControlRequest, { op: Op }>;
 
@@ -64,7 +65,8 @@ export function handleControlRequest(
       markJobConnection(context, client, request);
       return;
     case 'finished':
-      finishJob(context, client, request.job, request);
+      if (!tryRefillSlot(context, client, request))
+        finishJob(context, client, request.job, request);
       return;
     case 'reused':
       reuseJob(context, client, request.job, request.label);

@@ -7,6 +7,7 @@ import { findUserExclusion } from '../placement/evaluate.ts';
 import type { PlacementRequest } from '../state/placement-state.ts';
 import { toResourceRequest } from '../wire/resource-request.ts';
 import { finishJob } from './client-jobs.ts';
+import { openSlot } from './slots.ts';
 import { registerJob } from '../jobs/job-registry.ts';
 
 /**
@@ -32,7 +33,12 @@ export function tryHandover(context: Context, request: PlacementRequest): boolea
 
   state.clients.get(placed.client)?.jobs.delete(job);
   jobs.add(job);
-  state.jobs.set(job, { ...placed, client, provisional: undefined });
+  state.jobs.set(job, {
+    ...placed,
+    client,
+    provisional: undefined,
+    slot: openSlot(context, placed),
+  });
   registerJob(state.registry, { job, node, cpus: placed.cpus, placedMs: nowMs }, label);
   effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement } });
   return true;

@@ -10,10 +10,10 @@ import { recordSelection } from './explain.ts';
 import { recordPlacement } from './responses.ts';
 
 /**
- * How long a client may pass a reservation on to further recipe commands. A build reacts to a
- * drain, or to the load of other users, at most this much later.
+ * How long a reservation may pass on to further recipe commands, or tasks of an array. They react to
+ * the load of other users at most this much later.
  */
-const REUSABLE_MS = 3000;
+export const REUSABLE_MS = 3000;
 
 /** Responds to the client, unless the state of the chosen node's GPUs is yet to arrive. */
 export function completeSelection(context: Context, selection: NodeSelection): void {

@@ -55,6 +55,17 @@ export interface Measurement extends MemoryCapacity {
   readonly gpus?: readonly LocalGpu[];
 }
 
+/** A reservation that runs one task of an array after another. */
+export interface Slot {
+  /** The job service's connection. */
+  readonly client: number;
+  /** What the IDs of the array's tasks start with. */
+  readonly prefix: string;
+  readonly placement: Placement;
+  /** The time from which it takes no further task. */
+  readonly untilMs: number;
+}
+
 /** A job that this daemon placed for one of its local clients. */
 export interface PlacedJob extends Allocation {
   /** The ID of the client's connection (see `Client`). */
@@ -78,6 +89,8 @@ export interface PlacedJob extends Allocation {
         readonly placement: Placement;
       }
     | undefined;
+  /** The terms on which the reservation passes to the next task of an array (`../daemon/slots.ts`). */
+  readonly slot?: Slot | undefined;
   /** The loan from which the job has borrowed its CPUs (`../queue/nested-jobs.ts`). */
   readonly lender: string | undefined;
   isStarted: boolean;

@@ -138,6 +138,8 @@ const requestSchema = v.variant('op', [
     pid,
     /** Keeps the reservation for a `reused` request. Another `finished` releases it. */
     keepsReservation: v.optional(v.literal(true)),
+    /** Releases a provisional placement only for this task, because it may have passed on to the next. */
+    detached: v.optional(v.string()),
   }),
   /** Makes a new command take over the reservation of `job`. It is reported under that number. */
   v.object({ op: v.literal('reused'), job, label }),

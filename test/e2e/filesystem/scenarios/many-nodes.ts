@@ -23,7 +23,7 @@ export default function testManyNodes(lab: ScenarioLab): void {
   test('each node keeps its watches when another exits, is killed or is stopped', async () => {
     const script = `name_nodes 4; echo old >file
       for node in $nodes; do dsh -H $node cat file >/dev/null; servers >$logs/$node; done
-      server_of() { sort $logs/n$1 $logs/n$(($1 - 1)) 2>/dev/null | uniq -u; }
+      server_of() { cat $logs/n$1 $logs/n$(($1 - 1)) 2>/dev/null | sort | uniq -u; }
       kill -KILL $(server_of 1); kill -STOP $(server_of 2); echo new >file
       dsh -H n3 cat file
       # These events fill the log twice, while n2 does not read it.
@@ -66,7 +66,8 @@ export default function testManyNodes(lab: ScenarioLab): void {
 
 /** A file server's descriptor 7 is the inotify instance of its watch group. */
 const functions = String.raw`logs=$(mktemp -d -p /dev/shm)
-grep -q 'Host n' ~/.ssh/config 2>/dev/null || printf '\nHost n? n?? n???\n HostName h2\n HostKeyAlias h2\n' >>~/.ssh/config
+grep -q 'Host n?' ~/.ssh/config ||
+  { echo 'Host n? n?? n???'; ssh -G h2 | grep -E '^(hostname|port) '; } >>~/.ssh/config
 name_nodes() { nodes=$(seq -f n%g $1); dshctl trust $nodes >/dev/null 2>&1; }
 on_all() { local node count=0; for node in $nodes; do $1 $node & [ $((++count % 4)) != 0 ] || wait; done; wait; }
 count_watches() { as_root grep -c ^inotify /proc/$(servers | head -1)/fdinfo/7; }

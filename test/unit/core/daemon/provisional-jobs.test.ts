@@ -91,3 +91,45 @@ test.each([0, 1])('an exclusive job with %i GPUs waits for all CPUs, and holds t
   expect(lab.placed(2)?.cpus).toBe(4);
   expect(lab.placed(3)).toBeUndefined();
 });
+
+/** Runs task 41_4 on g2, which takes all of its CPUs, and queues 41_5 and 42 behind it. */
+function fillSlot() {
+  const queued = { wait: { ...wait, gpus: 0 }, cpus: 4 };
+  const { lab, constraints, sendAsService, countReservations } = placeProvisionally(queued);
+  lab.send('g1', { op: 'place', id: 2, constraints, label });
+  for (const [id, detached] of [
+    [3, '42'],
+    [4, '41_5'],
+  ] as const) {
+    sendAsService({
+      op: 'place',
+      id,
+      constraints,
+      label: { ...label, detached },
+      isProvisional: true,
+    });
+  }
+  lab.run(10);
+  return { lab, sendAsService, countReservations, job: lab.placed(2)!.job };
+}
+
+test('a young slot takes the next task of its array without a packet, and keeps it', () => {
+  const { lab, sendAsService, countReservations, job } = fillSlot();
+  const { counters } = lab.cluster.states.get('g1')!;
+  const before = counters.packetsSent;
+  lab.send('g1', { op: 'finished', job, outcome: '1' });
+  expect([lab.placed(4)?.job, counters.packetsSent]).toEqual([job, before]);
+  sendAsService({ op: 'finished', job, detached: '41_4' });
+  expect([countReservations(), lab.lastReply(3)?.op]).toEqual([1, 'pending']);
+});
+
+test.each([
+  ['after three seconds', 3000, '0'],
+  ['after a lost task', 0, 'lost'],
+])('%s, a slot gives way to the oldest job', (_, elapsedMs, outcome) => {
+  const { lab, job } = fillSlot();
+  lab.run(elapsedMs);
+  lab.send('g1', { op: 'finished', job, outcome });
+  lab.run(2000);
+  expect([lab.lastReply(3)?.op, lab.lastReply(4)?.op]).toEqual(['placed', 'pending']);
+});
