@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/connect.h"
+#include "batch/batch-runner.h"
 #include "build/recipe-client.h"
 #include "build/run-build.h"
 #include "coherence/coherence.h"
@@ -156,6 +157,8 @@ int main(int argc, char *argv[])
 {
 	static struct progress progress;
 	run_build_if_requested(argv);
+	if (argc == 3 && strcmp(argv[1], "--dsh-batch") == 0)
+		run_batch_job(argv[2]);
 	if (strcmp(argv[0], RECIPE_CLIENT_NAME) == 0)
 		run_and_exit(prepare_recipe(argv + 1, &progress), &progress);
 	if (strcmp(argv[0], INPUT_PROBE_NAME) == 0)

@@ -26,6 +26,7 @@ enum {
 
 enum {
 	AGENT_SOCKET_DESCRIPTOR_MIN = 100,
+	JOB_REQUEST_BYTES_MAX = 33554432,
 };
 
 #define AGENT_SOCKET_NAME "agent-19.sock"
@@ -61,6 +62,8 @@ enum {
 #define OBSTACLE_SEPARATOR " obstacle="
 #define LEFTOVERS_MESSAGE "terminating the processes that the command has left running"
 #define LEFTOVERS_ADVICE "to let them finish, end the script with wait"
+#define JOB_SIGNAL_KEY "signal"
+#define JOB_RESET_KEY "reset"
 
 #define OBSTACLE_DEVICE_DENIED "device-denied"
 #define OBSTACLE_CONTAINER "container"

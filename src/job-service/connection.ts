@@ -17,6 +17,7 @@ import {
   requestSchema,
 } from '../core/wire/job-service.ts';
 import { createLineSplitter } from '../os/streams/line-splitter.ts';
+import { explainTermination, planAttempt } from '../slurm/attempt-plan.ts';
 import { checkCaller, exitIfUnableToStartJobs, inheritSessionVariables } from './caller.ts';
 import { logIfServiceBug } from './error-log.ts';
 import { followJob, listActiveCopies, pollNodes } from './follow.ts';
@@ -115,7 +116,8 @@ async function handleRequest(
     case 'change':
       return changeTasks(service, client, key, request);
     case 'describe':
-    case 'output':
+    case 'start':
+    case 'explain':
       throw new Error('the caller is not a batch job');
   }
 }
@@ -136,13 +138,15 @@ function handleChannelRequest(
   }
 
   const { job, task } = findTasks(String(taskNumber), service.store.find)[0]!;
-  if (request.op === 'output') {
-    service.store.update(job, { ...task, outputPath: request.path });
-    return waitForCycle(service, client).then(() => null);
-  }
+  if (request.op === 'describe') return { job: { ...job, tasks: [task] } };
+  if (request.op === 'explain') return explainTermination({ job, task }, request.strings);
 
   const own = service.store.readLaunch(job);
-  if (request.op === 'describe') return { job: { ...job, tasks: [task] }, script: own.script };
+  if (request.op === 'start') {
+    const { response, outputPath } = planAttempt({ job, task }, own.script!, request.strings);
+    if (outputPath) service.store.update(job, { ...task, outputPath });
+    return waitForCycle(service, client).then(() => response);
+  }
   if (request.op !== 'submit' || request.submission.batch?.owner) {
     throw new Error('use sbatch to start a job from inside another job');
   }

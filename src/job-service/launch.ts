@@ -66,7 +66,7 @@ function buildBatchArguments({ job, task }: JobTask): string[] {
   for (const node of exclude) options.push(`--exclude=${node}`);
 
   const program = `${installationRoot()}/bin/slurm/dsh-slurm`;
-  return [...options, program, '--run', 'batch', formatAttemptName({ job, task })];
+  return [...options, program, '--batch', formatAttemptName({ job, task })];
 }
 
 /** Substitutes the credentials of a later login, if that of the submitter has ended. */

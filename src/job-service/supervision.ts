@@ -215,7 +215,9 @@ function updateAndWake(service: Service, job: Job, task: Task): void {
 /** Sends a signal to a task. Returns false if the task cannot be reached yet. */
 function sendSignal({ channels }: Service, { job, task }: JobTask, signal: JobSignal): boolean {
   if (!job.batch) return signalClient(task, signal.signal);
-  channels.get(task.number)?.write(encodeResponse(SIGNAL_KEY, signal));
+  // The runner reads these two fields in this order.
+  const body = { signal: signal.signal, target: signal.target };
+  channels.get(task.number)?.write(encodeResponse(SIGNAL_KEY, body));
   return channels.has(task.number);
 }
 

@@ -1,35 +1,20 @@
 /**
  * Implements the job of an srun outside any job, which is an _allocation_: a batch job without a
  * script. srun runs its step on the job's node through a foreground dsh, and that step joins the
- * allocation. It sends its process ID, receives the job's environment, and finally sends its exit
- * status.
+ * allocation. It sends the job's runner (`native/client/batch`) its process ID, receives the job's
+ * environment, and finally sends its exit status.
  */
 import { once } from 'node:events';
-import { connect, createServer, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { listProcessTree, signalProcess } from '../os/processes/process-tree.ts';
 import { readLines } from '../os/streams/line-splitter.ts';
 import { hasCode } from '../os/system-error.ts';
+import { decodeStrings, toEnvironment } from './attempt-plan.ts';
 import { findJobDirectory } from './job.ts';
 
 const POLL_INTERVAL_MS = 20;
 const JOIN_TIMEOUT_MS = 60_000;
-
-/** Waits for the step, and returns its exit status, or undefined if it was killed. */
-export async function holdAllocation(
-  environment: NodeJS.ProcessEnv,
-  onJoin: (pid: number) => void,
-): Promise<number | undefined> {
-  const server = createServer().listen(`${findJobDirectory()}/join`);
-  const [step] = (await once(server, 'connection')) as [Socket];
-  const lines = readLines(step)[Symbol.asyncIterator]();
-  const { value: pid } = await lines.next();
-  onJoin(Number(pid));
-  step.write(`${JSON.stringify(environment)}\n`);
-
-  const { value: status } = await lines.next();
-  return status === undefined ? undefined : Number(status);
-}
 
 /** Calls `runStep` as a part of the allocation that DSH_SLURM_JOB names, and returns its exit status. */
 export async function joinAllocation(runStep: () => Promise<number>): Promise<number> {
@@ -37,7 +22,7 @@ export async function joinAllocation(runStep: () => Promise<number>): Promise<nu
   job.on('end', killStep);
   job.write(`${process.pid}\n`);
   const [line] = (await once(readLines(job), 'data')) as [string];
-  Object.assign(process.env, JSON.parse(line));
+  Object.assign(process.env, toEnvironment(decodeStrings(line)));
 
   const status = await runStep();
   job.off('end', killStep).end(`${status}\n`).unref();

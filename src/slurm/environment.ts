@@ -20,10 +20,6 @@ const EXPORT_ITEM = /([^,=]+)(?:=(?:"([^"]*)"|'([^']*)'|([^,]*)))?/g;
 
 const user = readUser().name;
 
-/** The caller's soft limit on open files, which dsh-slurm has saved because Node.js raises it. */
-export const openFilesLimit = process.env['DSH_OPEN_FILES'] ?? '1024';
-delete process.env['DSH_OPEN_FILES'];
-
 /**
  * Returns the environment for a new job, based on the current one. If sbatch runs inside a job, the
  * variables that describe that outer job are omitted.
@@ -49,32 +45,36 @@ function isJobScratch(path: string): boolean {
   return directory !== undefined && isWithin(path, directory);
 }
 
-/** Creates a job's own TMPDIR. Scripts use the variable unguarded, because Slurm always sets it. */
-function createScratch(): string {
-  const path = `${findJobDirectory()}/tmp`;
-  mkdirSync(path, { mode: 0o700 });
-  return path;
+/** What a job's runner has found on its node. */
+export interface NodeFacts {
+  readonly host: string;
+  readonly uid: string;
+  readonly gid: string;
+  /** The job's node-local directory. */
+  readonly jobDirectory: string;
+  readonly environment: Environment;
 }
 
-/** Returns the environment of a batch script. Call it once, on the job's node. */
-export function jobEnvironment({ job, task }: JobTask): Environment {
+/** Returns the environment of a batch script. */
+export function jobEnvironment({ job, task }: JobTask, node: NodeFacts): Environment {
   const { cpus } = task.grant ?? job.constraints;
   const { exported, partition, account, qos } = getBatchOptions(job);
   const { indices } = parseArray(job.array ?? '') ?? {};
   const [first = 0, second = first + 1] = indices ?? [];
-  const inherited = applyExport(withoutThreadCount(process.env), exported);
+  const inherited = applyExport(withoutThreadCount(node.environment), exported);
   const gpus = inherited['SLURM_GPUS_ON_NODE'] && listGrantedGpus(inherited).join();
   return {
     ...withThreadCount(inherited, cpus),
-    TMPDIR: inherited['TMPDIR'] || createScratch(),
-    HOSTNAME: hostname(),
+    // Scripts use the variable unguarded, because Slurm always sets it.
+    TMPDIR: inherited['TMPDIR'] || `${node.jobDirectory}/tmp`,
+    HOSTNAME: node.host,
     ...jobIdentityEnvironment({ job, task }),
-    ...taskEnvironment(0),
+    ...taskEnvironment(0, node.host),
     ...withSlurmPrefix({
       JOBID: task.number,
       JOB_PARTITION: partition,
-      JOB_UID: process.getuid!(),
-      JOB_GID: process.getgid!(),
+      JOB_UID: node.uid,
+      JOB_GID: node.gid,
       GTIDS: 0,
       ...(account && { JOB_ACCOUNT: account }),
       ...(qos && { JOB_QOS: qos }),
@@ -127,11 +127,8 @@ export function jobIdentityEnvironment({ job, task: { number, index } }: JobTask
   };
 }
 
-/**
- * Returns the SLURM_* environment variables of one task. Call it on the node that runs the task.
- */
-export function taskEnvironment(rank: number): Environment {
-  const node = hostname();
+/** Returns the SLURM_* environment variables of one task on a host. */
+export function taskEnvironment(rank: number, node = hostname()): Environment {
   const nodeVariables = {
     NODELIST: node,
     JOB_NODELIST: node,

@@ -77,7 +77,7 @@ export function findJobDirectory(): string | undefined {
   return parent && existsSync(`${parent}/${name}/socket`) ? `${parent}/${name}` : undefined;
 }
 
-/** Calls the job service. Inside a batch job, the request takes the job's channel (`channel.ts`). */
+/** Calls the job service. Inside a batch job, the request takes the job's channel. */
 export const callService: typeof callJobService = (request, options) => {
   const directory = findJobDirectory();
   return callJobService(request, { ...options, socketPath: directory && `${directory}/socket` });
@@ -85,15 +85,9 @@ export const callService: typeof callJobService = (request, options) => {
 
 const DESCRIBE_TIMEOUT_MS = 5000;
 
-/** Returns the current state of the task in which this process runs. Rejects during an outage. */
-export async function describeTask(): Promise<Task> {
-  const signal = AbortSignal.timeout(DESCRIBE_TIMEOUT_MS);
-  const { job } = await callService({ op: 'describe' }, { signal });
-  return job.tasks[0]!;
-}
-
-/** Returns whether the job service is known to have begun the termination sequence of that task. */
+/** Returns whether the job service is known to be terminating the task in which this process runs. */
 export async function isJobTerminating(): Promise<boolean> {
-  const task = await describeTask().catch(() => undefined);
-  return task?.termination !== undefined;
+  const signal = AbortSignal.timeout(DESCRIBE_TIMEOUT_MS);
+  const response = await callService({ op: 'describe' }, { signal }).catch(() => undefined);
+  return response?.job.tasks[0]!.termination !== undefined;
 }

@@ -1,11 +1,9 @@
 /**
  * The entry point of the Slurm-compatible commands, which translate between Slurm's syntax and the
- * job service (docs/internals/jobs.md). `batch` and `step` are internal, and run on the job's node.
+ * job service (docs/internals/jobs.md). `step` is internal, and runs on the job's node.
  */
 import { restoreHiddenVariables } from '../os/processes/hidden-variables.ts';
 import { printLine } from '../os/streams/print.ts';
-import { findBug, formatStack } from '../os/system-error.ts';
-import { runBatchScript } from './batch-script.ts';
 import { sacct } from './commands/sacct.ts';
 import { sbatch } from './commands/sbatch.ts';
 import { scancel } from './commands/scancel.ts';
@@ -29,7 +27,6 @@ const programs: Readonly<Record<string, Program>> = {
   sinfo,
   scontrol,
   step: runAllocationStep,
-  batch: runBatchScript,
 };
 
 /**
@@ -60,8 +57,6 @@ function checkUtf8(args: readonly string[]): void {
 restoreHiddenVariables();
 const [name = '', ...args] = process.argv.slice(2);
 process.on('uncaughtException', (error) => {
-  // The log of a batch script's runner is the job's stderr.
-  if (name === 'batch' && findBug(error)) printLine(2, formatStack(error));
   printLine(2, `${name}: error: ${error.message}`);
   process.exit(1);
 });

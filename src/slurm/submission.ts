@@ -15,7 +15,7 @@ import {
 } from '../os/processes/process-attributes.ts';
 import { identifyProcess } from '../os/processes/process-tree.ts';
 import { parseSignal } from '../os/processes/signals.ts';
-import { openFilesLimit, parseStreams, submissionEnvironment } from './environment.ts';
+import { parseStreams, submissionEnvironment } from './environment.ts';
 import { type BatchOptions, callService } from './job.ts';
 import type { ParsedOptions } from './options.ts';
 import { parseResources, toConstraints } from './resources.ts';
@@ -27,6 +27,10 @@ type Batch = NonNullable<Submission['batch']>;
 const REQUEUES_MAX = 5;
 const DAY_MS = 86_400_000;
 const RLIMIT_NOFILE = 7;
+
+/** The caller's soft limit on open files, which the wrapper has saved because Node.js raises it. */
+const openFilesLimit = process.env['DSH_OPEN_FILES'] ?? '1024';
+delete process.env['DSH_OPEN_FILES'];
 
 /**
  * Submits a job and returns its ID. Without a script, the job is an allocation (`allocation.ts`).

@@ -1,4 +1,5 @@
 /** Generates the numbers, names and lists that the C programs share with TypeScript. */
+import { JOB_REQUEST_BYTES_MAX, RESET_KEY, SIGNAL_KEY } from '../../src/core/wire/job-service.ts';
 import { buildEventTypes, localReasons } from '../../src/core/wire/build-log.ts';
 import { requestVariablePrefixes, requestVariables } from '../../src/core/wire/request.ts';
 import { networkFilesystemTypes } from '../../src/os/mounts/mount-table.ts';
@@ -34,7 +35,7 @@ export function formatConstants(): string {
     '/* tools/generate/c-constants.ts leads to the description of each definition. */',
     formatEnum(exitStatuses, '', 'EXIT_'),
     formatEnum({ CPUS_MAX, MILLICPUS_PER_CPU, GPUS_MAX, DURATION_MS_MAX, SIZE_BYTES_MIN }),
-    formatEnum({ AGENT_SOCKET_DESCRIPTOR_MIN }),
+    formatEnum({ AGENT_SOCKET_DESCRIPTOR_MIN, JOB_REQUEST_BYTES_MAX }),
     formatStrings({
       AGENT_SOCKET_NAME,
       ...names,
@@ -42,6 +43,8 @@ export function formatConstants(): string {
       OBSTACLE_SEPARATOR,
       LEFTOVERS_MESSAGE,
       LEFTOVERS_ADVICE,
+      JOB_SIGNAL_KEY: SIGNAL_KEY,
+      JOB_RESET_KEY: RESET_KEY,
     }),
     formatKeywords([...mountObstacles.keys(), NOT_INSTALLED_KEYWORD], 'OBSTACLE_'),
     formatKeywords(buildEventTypes, 'BUILD_EVENT_'),

@@ -31,8 +31,7 @@ interface Responses {
   erase: null;
   delete: readonly (string | null)[];
   upgrade: null;
-  output: null;
-  describe: { readonly job: Job; readonly script: string };
+  describe: { readonly job: Job };
 }
 
 interface CallOptions {

@@ -80,7 +80,7 @@ const submissionSchema = v.object({
   isHeld: v.optional(v.boolean()),
   /** The earliest start, in milliseconds since 1970. */
   beginMs: v.optional(v.number()),
-  /** The settings of a batch job. Present if the command is `src/slurm/batch-script.ts`. */
+  /** The settings of a batch job. Present if the command is the runner in `native/client/batch`. */
   batch: v.optional(
     v.object({
       /** The time limit, or 0 for none. */
@@ -195,10 +195,11 @@ export const requestSchema = v.variant('op', [
     /** For a change that runs the jobs again, their new submitters. */
     submitters: v.optional(lineage),
   }),
-  /** Responds with the channel's own job, task and script. Valid only on a channel. */
+  /** Responds with the channel's own job and task. Valid only on a channel. */
   v.object({ op: v.literal('describe') }),
-  /** Records the script's output file. Valid only on a channel. */
-  v.object({ op: v.literal('output'), path: bytes }),
+  /** The requests of a batch job's runner (`src/slurm/attempt-plan.ts`). Valid only on a channel. */
+  v.object({ op: v.literal('start'), strings: v.string() }),
+  v.object({ op: v.literal('explain'), strings: v.string() }),
 ]);
 
 /** The key of a response on a channel that carries a `JobSignal`. */
