@@ -19,6 +19,9 @@ import { benchDispatch } from './benchmarks/dispatch.ts';
 import { benchHandover } from './benchmarks/handover.ts';
 import { benchJobs } from './benchmarks/jobs.ts';
 import { benchKernel } from './benchmarks/kernel-build.ts';
+import { benchLargeFiles } from './benchmarks/large-files.ts';
+import { benchQueue } from './benchmarks/queue.ts';
+import { benchStartUp } from './benchmarks/start-up.ts';
 import { benchSync } from './benchmarks/sync.ts';
 import { writeReport } from './report.ts';
 import {
@@ -40,7 +43,9 @@ const benchmarks: Readonly<
   Record<string, (context: BenchContext) => Promise<readonly ResultRow[]>>
 > = {
   dispatch: benchDispatch,
+  'start-up': benchStartUp,
   jobs: benchJobs,
+  queue: benchQueue,
   handover: benchHandover,
   sync: benchSync,
   sweep: benchSweep,
@@ -51,6 +56,7 @@ const benchmarks: Readonly<
   same: benchIdenticalBuilds,
   links: benchLinks,
   datasets: benchDatasets,
+  'large-files': benchLargeFiles,
   localhost: benchLocalhost,
   stream: benchStream,
   daemon: benchDaemon,

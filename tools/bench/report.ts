@@ -25,7 +25,7 @@ const charts = new Map([
   ['datasets', { file: 'datasets.svg', title: 'The cost per read', draw: drawDatasetChart }],
 ]);
 
-const SHOWN_IN_FULL = ['setup', 'sync'];
+const SHOWN_IN_FULL = ['large-files', 'queue', 'setup', 'sync'];
 
 /** Updates the data files, charts and tables of the benchmarks that have results in `files`. */
 export async function writeReport(

@@ -71,6 +71,16 @@ describe('on a bare host', {
 
   const installGlobally = 'npm install -g --prefix . ./dsh.tgz >&2';
 
+  test('the wrappers start no process, and work as on NixOS, which has no /bin/bash', async () => {
+    // In a PID namespace of its own, the next PID tells how many processes there have been.
+    const script = `${installGlobally}; cp /bin/bash bin/bash
+      unshare -Urmpf --mount-proc bin/bash -ec 'mount --bind bin/bash /bin/sh; mount --bind /dev/null /bin/bash
+        count() { read before </proc/sys/kernel/ns_last_pid; "$@" >/dev/null
+          read after </proc/sys/kernel/ns_last_pid; echo $((after - before)); }
+        count dsh --version; count dsh-build --help; dshctl --version'`;
+    expect(await run(script)).toMatch(/^1\n1\ndshctl \d/);
+  });
+
   test('npx runs a remote command', async () => {
     expect(await run('npx --yes file:dsh.tgz -H h2 hostname')).toBe('h2\n');
   });
