@@ -48,8 +48,9 @@ export async function runOnHost(
 /** Returns the argv that runs an appended shell command on a remote host, or the failed login. */
 export async function prepareLogin(
   { destination }: Host,
-  { argv, timeoutMs, connect }: RemoteShell,
+  { argv: given, sshOptions = [], timeoutMs, connect }: RemoteShell,
 ): Promise<RemoteShell | CommandResult> {
+  const argv = isSsh(given, destination) ? [...given, ...sshOptions] : given;
   const [method] = await listLoginMethods(argv, destination, process.env, true);
   const canShare = isSsh(argv, destination) && !method.usesMaster;
   const shared = canShare ? await connect?.(destination, method) : undefined;

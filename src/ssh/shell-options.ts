@@ -7,6 +7,8 @@ import { exitError, dshctlStatuses } from '../cli/exit-status.ts';
 export interface RemoteShell {
   /** The program and its options. */
   readonly argv: readonly string[];
+  /** Options of dsh's own for ssh, which suggested commands omit. */
+  readonly sshOptions?: readonly string[];
   /** The time limit per host. */
   readonly timeoutMs: number;
   /** Returns the connection that all commands to a host share, if any (`shared-connections.ts`). */

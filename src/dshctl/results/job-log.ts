@@ -4,6 +4,7 @@ import { callJobService } from '../../clients/jobs/job-client.ts';
 import { measureLog } from '../../clients/jobs/job-log.ts';
 import { explainNeed, listPrerequisites } from '../../core/detached/deletion.ts';
 import { isTaskFinished, type Job } from '../../core/detached/job.ts';
+import { TARGET_NODE_VARIABLE } from '../../core/names.ts';
 import { isInSnapshot } from '../../core/text/snapshot-path.ts';
 import { batchCalls } from './batch-calls.ts';
 import type { Inspection, Removal, StoredItem } from './stored-item.ts';
@@ -42,6 +43,8 @@ async function inspectLog(id: string): Promise<Inspection> {
 }
 
 async function removeLog(id: string): Promise<Removal> {
+  const obstacle = process.env[TARGET_NODE_VARIABLE] && (await inspectLog(id)).obstacle;
+  if (obstacle) throw new Error(obstacle);
   const refusal = await deleteJob(id);
   // Without a job store, the response is empty.
   if (refusal !== null) throw new Error(refusal ?? `you have no detached job ${id}`);
@@ -56,7 +59,14 @@ async function loadJobs(): Promise<{ jobs: readonly Job[]; inspect: (job: Job) =
   const inspect = (job: Job): Inspection => ({
     bytes: job.tasks.reduce((sum, task) => sum + (task.logBytes ?? measureLog(task.number)), 0),
     usedMs: job.tasks.reduce((latest, task) => Math.max(latest, task.finishedMs ?? Date.now()), 0),
-    obstacle: explainNeed(job, prerequisites),
+    obstacle: explainNeed(job, prerequisites) ?? explainSnapshot(job),
   });
   return { jobs, inspect };
+}
+
+/** Keeps a machine that has no record of a snapshot from deleting the job through which it is fetched. */
+function explainSnapshot({ id, directory }: Job): string | undefined {
+  const isForCaller = Boolean(process.env[TARGET_NODE_VARIABLE]);
+  if (!isForCaller || !isInSnapshot(directory) || !existsSync(directory)) return undefined;
+  return `job ${id} still has its snapshot in ${directory}, of which this machine has no record; clean it where it was submitted`;
 }

@@ -9,7 +9,6 @@ import { explainSshError, rejectionPattern } from '../../core/text/ssh-errors.ts
 import { resumeJobService } from '../../clients/jobs/job-service-startup.ts';
 import { findMembership, type Membership } from '../../installation/membership.ts';
 import { openTunnels } from '../../clients/daemon/open-tunnels.ts';
-import { isSsh } from '../../ssh/remote-shell.ts';
 import type { Host } from '../../ssh/remote-command.ts';
 import type { RemoteShell } from '../../ssh/shell-options.ts';
 import { installOnHost } from './install.ts';
@@ -66,10 +65,10 @@ async function repairAndRecord(host: Host, argv: string[], membership: Membershi
   updateAttempt(destination, { pid: undefined });
 }
 
-function chooseShell({ destination, isLocal }: Host, argv: readonly string[]): RemoteShell {
-  const [program = 'ssh', ...options] = argv;
+function chooseShell({ isLocal }: Host, argv: readonly string[]): RemoteShell {
   return {
-    argv: isSsh(argv, destination) ? [program, ...options, SLOW_LOGIN_OPTION] : argv,
+    argv,
+    sshOptions: [SLOW_LOGIN_OPTION],
     timeoutMs: isLocal ? LOCAL_TIMEOUT_MS : REMOTE_TIMEOUT_MS,
   };
 }

@@ -33,14 +33,15 @@ describe('environment variables', { tags: [...batchTags, 'make', 'perl'] }, () =
     ['a detached job', 'dsh --detach -H h2 ./dump | xargs dshctl wait'],
     ['an array task', 'dsh --detach --array 1 -H h2 ./dump | xargs dshctl wait'],
     ['a recipe', 'dsh-make -j6 --dsh-exclude=h1'],
-    ['a job step', 'srun -w h2 ./dump'],
-    ['a batch job', 'sbatch -W -w h2 dump'],
+    // Slurm sets HOSTNAME itself.
+    ['a job step', 'srun -w h2 ./dump', 'HOSTNAME'],
+    ['a batch job', 'sbatch -W -w h2 dump', 'HOSTNAME'],
     // The visible GPUs are a part of the outer job's allocation.
-    ['a nested batch job', 'sbatch -W -w h2 outer', 'CUDA_VISIBLE_DEVICES'],
-  ])('reach %s, except for those of the session', async ([, command, omitted]) => {
+    ['a nested batch job', 'sbatch -W -w h2 outer', 'HOSTNAME', 'CUDA_VISIBLE_DEVICES'],
+  ])('reach %s, except for those of the session', async ([, command, ...omitted]) => {
     const { stdout, stderr } = await sh(`${prepare}\n{ ${env} ${command}; } >&2; cat result`);
     const received = stdout.split('\n').filter((entry) => entry.includes("/caller's"));
-    const expected = userNames.filter((name) => name !== omitted).map(assign);
+    const expected = userNames.filter((name) => !omitted.includes(name)).map(assign);
     expect(received.sort(), stderr).toEqual(expected.sort());
   });
 

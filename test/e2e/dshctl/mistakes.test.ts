@@ -43,7 +43,7 @@ describe('mistakes', { tags: bareHostsTags }, () => {
 
     test("gets a hint if it is a path, as in rsync's --exclude, even without a cluster", async () => {
       const command = 'mkdir -p project/data; cd project; dsh --sync -H h2 --exclude data echo ran';
-      await expectRefusal(command, /--exclude takes nodes; .* make git ignore it/);
+      await expectRefusal(command, /--exclude takes nodes; .* dshctl uninclude PATH/);
       expect(await check('dsh --no-mount -H h2,h3 -x h2 hostname')).toBe('h3');
     });
 

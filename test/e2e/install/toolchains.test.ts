@@ -2,6 +2,7 @@
 import { machine } from 'node:os';
 import { execa } from 'execa';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { RUNNER_ARCHIVE, writeRunnerArchive } from '../../../tools/build/runner-archive.mjs';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { condaPrefix } from '../../../tools/provision/conda-environments.mjs';
 import { forwardingCheck } from '../../fixtures/forwarding-check.ts';
@@ -27,12 +28,13 @@ async function buildAndRun(compiler: string): Promise<void> {
   const settings = [`CC=${compiler}`, `BUILD=${build}`, 'DSH_WERROR=1'];
   await execa`make -s -j2 -C ${projectDirectory}/native ${settings}`;
   await hosts.install('h1');
-  const replace = `cp ${build}/dsh* /usr/local/lib/dsh/dist/${machine()}/`;
+  await writeRunnerArchive(build, build, 'strip');
+  const replace = `cp ${build}/{dsh*,${RUNNER_ARCHIVE}} /usr/local/lib/dsh/dist/${machine()}/`;
   expect(await hosts.run('h1', replace)).toMatchObject({ status: 0 });
 
   // h2 gets the programs from h1 on first use.
-  const script = `${functions}\n${forwardingCheck.script}
-    ssh h2 'cmp $(find ~ /var/tmp/dsh-$UID -name dsh-files) ${build}/dsh-files'
+  const script = `dshctl trust h2 >/dev/null 2>&1\n${functions}\n${forwardingCheck.script}
+    ssh h2 'program=$(find ~ /var/tmp/dsh-$UID -name dsh-files); zcat ${build}/${RUNNER_ARCHIVE} | tail -c $(wc -c <$program) | cmp - $program'
     echo 'all: ; @echo $(findstring dsh-hook,$(file </proc/self/maps))' >Makefile; dsh-make -sj2 2>/dev/null`;
   expect(await hosts.run('h1', script, { user: 'anna' })).toMatchObject({
     stdout: `${forwardingCheck.expected}\ndsh-hook\n`,

@@ -220,7 +220,7 @@ db.close()`;
 
   test('keeps no outdated result under the name of a skipped link', async () => {
     const script = `finish 'touch a model; ln -s a latest'; dshctl fetch $job >&2
-      on_node 'ln -sf /tmp/model; ln -sf /tmp/model latest'; dshctl fetch $job >&2 || dshctl clean --force $job >&2
+      on_node 'ln -sf /tmp/model; ln -sf /tmp/model latest'; dshctl fetch $job >&2 || ! dshctl clean $job >&2
       label results ls $R; label removed ls ~/.local/state/dsh/handovers/$job/removed`;
     expect(parseLabels(await check(PROJECT + script))).toEqual({ results: 'a', removed: 'model' });
   });

@@ -34,7 +34,7 @@ const continueJob = (script: string): string =>
 
 const jobs: Store = {
   name: 'the job store',
-  removal: "kill $(find_own '/job-service[.]js$'); rm -r /var/tmp/dsh-$UID/jobs",
+  removal: "kill $(find_own '/job-service[.]c?js$'); rm -r /var/tmp/dsh-$UID/jobs",
   states: [
     {
       name: 'finished-job',

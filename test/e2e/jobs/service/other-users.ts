@@ -19,7 +19,7 @@ export default function defineTests(lab: ServiceLab): void {
       submit -w h2 --wrap 'dirname $0 >directory; sleep 600 # hunter2'`);
     const batch = (await lab.waitForFile('directory', '\n')).trim();
     const [service, supervisor] = (
-      await lab.check(`pgrep -f 'job-service[.]js$'; pgrep -of '^dsh-job 2'`)
+      await lab.check(`pgrep -f 'job-service[.]cjs$'; pgrep -of '^dsh-job 2'`)
     ).split('\n');
     await lab.check(`test -s $store/jobs.db -a -s $store/logs/1/0 -a -S $store/service.sock`);
     await expectDenied('h1', [
