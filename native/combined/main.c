@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-/* The Makefile renames each program's main function. */
+/* Declares the programs' main functions, which the Makefile renames. */
 int fs_main(int argc, char *argv[]);
 int runner_main(int argc, char *argv[]);
 int transport_main(int argc, char *argv[]);

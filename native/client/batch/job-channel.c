@@ -33,7 +33,7 @@ static size_t measure_line(const struct buffer *buffer)
 	return end == NULL ? 0 : (size_t)(end - buffer_front(buffer)) + 1;
 }
 
-/* A failure is ignored, because the job ends if its client is gone. */
+/* Sends a buffer's first line to the service. A failure is ignored, because the job ends if its client is gone. */
 static void send_line(const struct buffer *line)
 {
 	fwrite(buffer_front(line), 1, measure_line(line), stdout);

@@ -12,7 +12,7 @@
 #include "diagnostic.h"
 #include "help.generated.h"
 
-/* Failure is ignored, because dsh's part of the help is useful even if make is not installed. */
+/* Runs `make --help`. Failure is ignored, because dsh's part of the help is useful even if make is not installed. */
 static void print_make_help(void)
 {
 	pid_t make;

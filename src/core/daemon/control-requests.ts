@@ -65,8 +65,8 @@ export function handleControlRequest(
       markJobConnection(context, client, request);
       return;
     case 'finished':
-      if (!tryRefillSlot(context, client, request))
-        finishJob(context, client, request.job, request);
+      if (tryRefillSlot(context, client, request)) return;
+      finishJob(context, client, request.job, request);
       return;
     case 'reused':
       reuseJob(context, client, request.job, request.label);

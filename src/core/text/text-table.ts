@@ -122,5 +122,5 @@ export function truncateText(text: string, columns: number): string {
 }
 
 function segment(text: string): Iterable<string> {
-  return Iterator.from(new Intl.Segmenter().segment(text)).map((each) => each.segment);
+  return Array.from(new Intl.Segmenter().segment(text), (each) => each.segment);
 }

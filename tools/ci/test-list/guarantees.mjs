@@ -10,6 +10,7 @@ export const guarantees = {
     [SCENARIOS]: [
       'each new command sees the current files',
       'also with too few inotify watches',
+      'no node reads a stale file while all of them add and drop the same watches',
       'directory-locks > each holder sees what the previous one has changed',
       'a directory that was never read reports each change',
       'a command whose events cannot be delivered gets one notice',

@@ -16,7 +16,7 @@ struct holder_table {
 
 _Static_assert(sizeof(struct holder_table) <= GROUP_PART_BYTES_MAX, "the table must fit into its part");
 
-/* The kernel numbers watches consecutively. Their slots leave gaps, but stay close, so that few pages are used. */
+/* Returns a watch's first choice of slot. Consecutive watches leave gaps, but stay close, so that few pages are used. */
 static size_t get_home(int watch)
 {
 	return 3 * (size_t)(uint32_t)watch % SLOT_COUNT;

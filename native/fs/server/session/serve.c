@@ -242,7 +242,7 @@ static bool poll_once(struct session *session)
 	return flush_messages(server->output);
 }
 
-/* Nobody reads the bell, so only an edge-triggered wait tells one ring from the next. */
+/* Returns an epoll(7) instance for the bell. Nobody reads the bell, so only an edge-triggered wait tells one ring from the next. */
 static int listen_to_bell(int bell)
 {
 	int listener = bell < 0 ? -1 : epoll_create1(EPOLL_CLOEXEC);

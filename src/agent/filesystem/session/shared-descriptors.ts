@@ -1,4 +1,7 @@
-/** Creates the descriptors through which an agent's file servers share their work. */
+/**
+ * Creates the descriptors through which an agent's file servers share their work. They are described
+ * in `native/fs/server`, by `operations/file-blocks.c` and `cache/watch-group.h`.
+ */
 import { closeSync, openSync } from 'node:fs';
 import { orUndefined } from '../../../core/result.ts';
 import { privatePaths, verifyPrivateDirectory } from '../../../installation/private-directory.ts';
@@ -6,9 +9,9 @@ import type { Addon } from '../../../os/addon.ts';
 
 /** The descriptors that one file server inherits. */
 export interface SharedDescriptors {
-  /** Those of native/fs/server/operations/file-blocks.c, and then of cache/watch-group.h. May be empty. */
+  /** The descriptors of the shared hashes and then of the watch group, as far as they exist. */
   readonly descriptors: readonly number[];
-  /** Call it once, when the server has exited or has failed to start. */
+  /** Leaves the watch group. Call it once, when the server has exited or has failed to start. */
   release(hasCrashed: boolean): void;
 }
 
@@ -50,7 +53,7 @@ function createGroup(addon: Addon): Group | undefined {
   return descriptors && { descriptors, memberCount: 0 };
 }
 
-/** The counterpart is in native/fs/server/runtime/ledger.c. */
+/** Opens the ledger, as native/fs/server/runtime/ledger.c does. */
 function openLedger(directory: string): number | undefined {
   if (!directory.startsWith('/')) return undefined;
   return orUndefined(() => openSync(verifyPrivateDirectory(directory, { create: true })!, 'r'));
