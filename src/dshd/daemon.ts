@@ -1,6 +1,7 @@
 /** Assembles the daemon: opens its components in order, and connects them. */
 import { randomInt } from 'node:crypto';
 import type { HandshakeContext } from '../core/gossip/handshake.ts';
+import type { DaemonInfo } from '../core/wire/control-report.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { encodeVersion } from '../core/wire/packet.ts';
 import { formatStatusLine } from '../core/wire/status-line.ts';
@@ -120,9 +121,11 @@ async function assemble(startup: Startup): Promise<Daemon['reload']> {
   const sampler = createSampler(engine, measurer, readGpus, readMountSupport);
 
   const { network, peers } = await openGossip(startup, engine, () => settings);
-  const controlSocket = register(await serveClients(startup, engine, () => settings));
+  let webPage: string | undefined;
+  const describe = () => describeDaemon(options, settings, webPage);
+  const controlSocket = register(await serveClients(socketPath, engine, describe));
   peers.configure();
-  if (!options.standalone) await openTcpPorts(startup, engine, nodeName);
+  if (!options.standalone) webPage = await openTcpPorts(startup, engine, nodeName);
 
   sampler.sampleSoon();
   pidFile.write();
@@ -171,24 +174,29 @@ async function openGossip(
 }
 
 function serveClients(
-  { options, socketPath }: Startup,
+  socketPath: string,
   engine: Engine,
-  getSettings: () => Settings,
+  describe: () => DaemonInfo,
 ): Promise<ControlSocket> {
   return openControlSocket(socketPath, {
     onOpen: (client) => engine.dispatch({ type: 'client-opened', client }),
     onRequest: (client, request) => engine.dispatch({ type: 'request', client, request }),
     onClose: (client) => engine.dispatch({ type: 'client-closed', client }),
-    describe: () => describeDaemon(options, getSettings()),
+    describe,
   });
 }
 
-async function openTcpPorts(startup: Startup, engine: Engine, nodeName: string): Promise<void> {
+/** Opens the status, best-node and HTTP ports. Returns the web page's address, if there is one. */
+async function openTcpPorts(
+  startup: Startup,
+  engine: Engine,
+  nodeName: string,
+): Promise<string | undefined> {
   const { options, socketPath, log, register } = startup;
   register(await openStatusPort(options, engine));
   register(await openBestPort(options, engine));
   const identity = { self: nodeName, version: DSH_VERSION, isSingleUser: isSingleUser(socketPath) };
-  register(await startHttp({ options, engine, ...identity }, log));
+  return register(await startHttp({ options, engine, ...identity }, log)).url;
 }
 
 /** Opens the status port, which responds with one status line per node. */

@@ -1,5 +1,6 @@
 /** Publishes the jobs to dshd, so that the web page, `dshctl top` and other users see the queue. */
 import { formatTaskId, type Job, listTasks } from '../core/detached/job.ts';
+import { shortenText } from '../core/text/clean-text.ts';
 import { LABEL_COMMAND_MAX } from '../core/wire/constraints.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { type DaemonLink, daemonSocketPaths } from '../clients/daemon/control-client.ts';
@@ -85,8 +86,8 @@ function toPublicReport(row: JobRow): JobReport {
 
 /** Returns as much of a job's name and command as its DSH_SHOW reveals. */
 export function getPublicLabel(job: Job): Pick<JobReport, 'user' | 'name' | 'command'> {
-  const name = job.name?.slice(0, LABEL_COMMAND_MAX);
-  const command = job.command.slice(0, LABEL_COMMAND_MAX);
+  const name = job.name && shortenText(job.name, LABEL_COMMAND_MAX);
+  const command = shortenText(job.command, LABEL_COMMAND_MAX);
   if (job.visibility === '' || job.visibility === 'command') return { user, name, command };
   const program = job.visibility === 'program' ? command.split(/[\s=]/)[0]! : '';
   return { user, name: undefined, command: program };

@@ -1,5 +1,6 @@
 /** Validates and stores a new job. A job that dsh rejects at once is deleted again. */
 import type { Writable } from 'node:stream';
+import { shortenText } from '../core/text/clean-text.ts';
 import { ARRAY_SYNTAX, parseArray } from '../core/detached/array-indices.ts';
 import { parseDependency } from '../core/detached/dependencies.ts';
 import { findTasks, type Job, type Task } from '../core/detached/job.ts';
@@ -85,7 +86,7 @@ function createJob(id: number, key: string, { submission, launch }: NewJob): Job
     ...submission,
     id,
     key,
-    command: submission.command.slice(0, COMMAND_CHARACTERS_MAX),
+    command: shortenText(submission.command, COMMAND_CHARACTERS_MAX),
     submittedMs: Date.now(),
     concurrencyLimit,
     daemonSocket: getVariable(launch, 'DSH_SOCKET'),

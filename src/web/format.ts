@@ -4,7 +4,7 @@ import { tallyGpus } from '../core/jobs/job-gpus.ts';
 import { formatPercent, formatSeconds } from '../core/text/quantity.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
 import { downStates, type NodeStatus } from '../core/wire/node-status.ts';
-import { isUsable } from './model.ts';
+import { countUsedCpus, isUsable } from './model.ts';
 
 /**
  * Formats a load with two decimals below 10, with one decimal below 1000, and otherwise as an
@@ -50,7 +50,8 @@ export function listNodeFacts(node: NodeStatus): string[] {
   const { free, total } = tallyGpus([node]);
   return [
     ...(total > 0 ? [`${free} of ${formatCount(total, 'GPU')} free`] : []),
-    `${formatLoad(usedCpus)} of ${formatCpus(cpus)} CPUs used`,
+    `${formatLoad(countUsedCpus(node))} of ${formatCpus(cpus)} CPUs used`,
+    ...(usedCpus > cpus ? [`load ${formatLoad(usedCpus)}`] : []),
     `${formatCpus(reservedCpus)} reserved, ${formatCount(jobs, 'job')}`,
     `${formatBytes(freeBytes)} free`,
     state,
@@ -60,12 +61,13 @@ export function listNodeFacts(node: NodeStatus): string[] {
 /** Returns the totals of the usable nodes, by label. The metrics of other nodes may be stale. */
 export function formatClusterTotals(nodes: readonly NodeStatus[]): Record<string, string> {
   const usable = nodes.filter(isUsable);
-  const sum = (field: 'usedCpus' | 'reservedCpus' | 'cpus' | 'freeBytes' | 'totalBytes' | 'jobs') =>
+  const sum = (field: 'reservedCpus' | 'cpus' | 'freeBytes' | 'totalBytes' | 'jobs') =>
     usable.reduce((total, node) => total + (node[field] ?? 0), 0);
+  const usedCpus = usable.reduce((total, node) => total + countUsedCpus(node), 0);
   return {
     'GPUs free': formatFreeGpus(nodes),
     'usable nodes': `${formatInteger(usable.length)} of ${formatInteger(nodes.length)}`,
-    'CPUs used': `${formatLoad(sum('usedCpus'))} of ${formatCpus(sum('cpus'))}`,
+    'CPUs used': `${formatLoad(usedCpus)} of ${formatCpus(sum('cpus'))}`,
     'CPUs reserved': formatCpus(sum('reservedCpus')),
     'memory free': `${formatBytes(sum('freeBytes'))} of ${formatBytes(sum('totalBytes'))}`,
     'running jobs': formatInteger(sum('jobs')),

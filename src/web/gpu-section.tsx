@@ -1,5 +1,6 @@
 /** The GPU table of the overview, of a node's page and of a job's page. */
 import { describeGpuState, type GpuRow } from '../core/jobs/job-gpus.ts';
+import { downStates } from '../core/wire/node-status.ts';
 import { NodeLink, Section } from './components.tsx';
 import { formatBytes, formatPercent, formatSeconds } from './format.ts';
 import { jobHref } from './route.ts';
@@ -17,6 +18,7 @@ export function GpuSection({ gpus, isOfJob }: { gpus: readonly GpuRow[]; isOfJob
         columns={isOfJob ? jobColumns : clusterColumns}
         items={gpus}
         keyOf={({ name }) => name}
+        rowProps={(gpu) => ({ class: describeGpuState(gpu) })}
       />
     </Section>
   );
@@ -24,7 +26,7 @@ export function GpuSection({ gpus, isOfJob }: { gpus: readonly GpuRow[]; isOfJob
 
 const leadingColumns: readonly Column<GpuRow>[] = [
   { title: 'GPU', render: ({ node, name }) => <NodeLink name={node}>{name}</NodeLink> },
-  { title: 'state', render: describeGpuState },
+  { title: 'state', class: 'state', render: describeGpuState },
   {
     title: 'busy',
     class: 'number busy',
@@ -35,7 +37,8 @@ const leadingColumns: readonly Column<GpuRow>[] = [
 const memoryColumn: Column<GpuRow> = {
   title: 'memory in use',
   class: 'number detail',
-  render: ({ usedBytes, totalBytes }) =>
+  render: ({ usedBytes, totalBytes, nodeState }) =>
+    !downStates.has(nodeState) &&
     `${formatBytes(usedBytes)} ${totalBytes === 0 ? 'shared' : `of ${formatBytes(totalBytes)}`}`,
 };
 
@@ -47,8 +50,8 @@ const clusterColumns: readonly Column<GpuRow>[] = [
   ...leadingColumns,
   { title: 'held by', class: 'detail', render: describeUsers },
   { title: 'job', class: 'detail holders', render: renderJobs },
-  { ...memoryColumn, class: 'number optional' },
-  { ...modelColumn, class: 'optional' },
+  { ...memoryColumn, class: 'number detail optional' },
+  { ...modelColumn, class: 'detail optional' },
 ];
 
 function describeUsers({ user, heldSeconds }: GpuRow): string | undefined {

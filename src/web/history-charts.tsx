@@ -12,24 +12,28 @@ const HEIGHT_PX = 160;
 /** The shortest time span that a chart shows. */
 const SPAN_MINUTES_MIN = 1;
 
+type History = Pick<HistoryResponse, 'load' | 'memory' | 'cpus' | 'stepSeconds' | 'ageSeconds'>;
+
+const noHistory: History = { load: [], memory: [], cpus: [], stepSeconds: 0, ageSeconds: 0 };
+
 /** Renders the charts of a node, or without `node`, of the cluster. */
 export function HistoryCharts({ node }: { node?: string }) {
   const query = node ? `?node=${encodeURIComponent(node)}` : '';
-  const history = useApi('history', query, Math.floor(performance.now() / POLL_MS));
+  const response = useApi('history', query, Math.floor(performance.now() / POLL_MS));
+  // Empty charts keep their space, so that the sections below do not move when the data arrives.
+  const history = 'load' in response ? response : noHistory;
   return (
     <Section name="history" title="History">
-      {'load' in history && (
-        <div class="charts">
-          <Chart history={history} metric="load" format={formatLoad} />
-          <Chart history={history} metric="memory" format={formatPercent} />
-        </div>
-      )}
+      <div class="charts">
+        <Chart history={history} metric="load" format={formatLoad} />
+        <Chart history={history} metric="memory" format={formatPercent} />
+      </div>
     </Section>
   );
 }
 
 interface ChartProps {
-  readonly history: HistoryResponse;
+  readonly history: History;
   readonly metric: 'load' | 'memory';
   readonly format: (value: number) => string;
 }
@@ -58,7 +62,7 @@ function Chart({ history, metric, format }: ChartProps) {
 }
 
 /** Returns the time of each point in minutes relative to now, so all values are negative. */
-function timesOf({ load, stepSeconds, ageSeconds }: HistoryResponse): number[] {
+function timesOf({ load, stepSeconds, ageSeconds }: History): number[] {
   return load.map((_, index) => -(ageSeconds + (load.length - 1 - index) * stepSeconds) / 60);
 }
 
@@ -104,13 +108,13 @@ function createOptions(
 }
 
 function formatMinutes(minutes: number): string {
-  if (minutes === 0) return 'now';
+  if (minutes === 0) return 'latest';
   return `-${formatDuration(Math.round(-minutes * 60) * 1000)}`;
 }
 
-function formatCaption(values: HistoryResponse['load'], format: ChartProps['format']): string {
+function formatCaption(values: History['load'], format: ChartProps['format']): string {
   const known = values.filter((value) => value !== null);
   if (known.length === 0) return 'no data yet';
   const current = values.at(-1) === null ? 'unknown' : format(known.at(-1)!);
-  return `now ${current}, peak ${format(Math.max(...known))}`;
+  return `latest ${current}, peak ${format(Math.max(...known))}`;
 }

@@ -3,11 +3,12 @@
  * fragment selects.
  */
 import { render } from 'preact';
-import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { useCluster } from './api-client.ts';
 import { Heading } from './components.tsx';
+import { formatSeconds } from './format.ts';
 import { JobPage } from './job-page.tsx';
 import type { Model } from './model.ts';
+import { useHash } from './navigation.ts';
 import { NodePage } from './node-page.tsx';
 import { Overview } from './overview.tsx';
 import { parseRoute } from './route.ts';
@@ -15,10 +16,10 @@ import { parseRoute } from './route.ts';
 render(<App />, document.querySelector('#app')!);
 
 function App() {
-  const { model, isLost } = useCluster();
+  const model = useCluster();
   const hash = useHash();
   return (
-    <div data-connection={isLost ? 'lost' : 'live'}>
+    <div data-connection={describeConnection(model)}>
       <header>
         <a class="brand" href="#/">
           dsh
@@ -27,28 +28,30 @@ function App() {
           as seen from <b>{model?.self ?? '…'}</b>
         </p>
         <p id="connection" role="status">
-          {describeConnection(model, isLost)}
+          {describeConnection(model)}
         </p>
         <p id="announcement" role="status">
           {model?.announcement}
         </p>
       </header>
+      {model?.staleSeconds && <StaleBanner seconds={model.staleSeconds} />}
       <main key={hash}>{model && renderView(model, hash)}</main>
     </div>
   );
 }
 
-/** Follows the URL fragment. After navigation, focuses the heading for screen readers. */
-function useHash(): string {
-  const [hash, setHash] = useState(location.hash);
-  useEffect(() => addEventListener('hashchange', () => setHash(location.hash)), []);
-  useLayoutEffect(() => document.querySelector('h1')?.focus(), [hash]);
-  return hash;
+/** Renders the age of the data. It is no live region, which would be read aloud every second. */
+function StaleBanner({ seconds }: { seconds: number }) {
+  return (
+    <aside id="stale" aria-label="Age of the data">
+      No update from dshd: this data is {formatSeconds(seconds)} old. Retrying.
+    </aside>
+  );
 }
 
-function describeConnection(model: Model | undefined, isLost: boolean): string {
-  if (isLost) return 'connection to dshd lost; retrying';
-  return model ? 'live' : 'connecting';
+function describeConnection(model: Model | undefined): string {
+  if (!model) return 'connecting';
+  return model.staleSeconds ? 'disconnected' : 'live';
 }
 
 function renderView(model: Model, hash: string) {

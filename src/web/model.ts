@@ -1,5 +1,6 @@
 /** The page's data model: the latest state of each node and job. */
-import { isForeground, qualifyForViewer } from '../core/jobs/job-state.ts';
+import { isFinished, qualifyForViewer } from '../core/jobs/job-state.ts';
+import { formatSeconds } from '../core/text/quantity.ts';
 import { downStates, type NodeStatus, type NodeState } from '../core/wire/node-status.ts';
 import type { JobsResponse, NodesResponse } from '../core/wire/web-api.ts';
 
@@ -7,6 +8,8 @@ import type { JobsResponse, NodesResponse } from '../core/wire/web-api.ts';
 export interface Model extends NodesResponse, JobsResponse {
   /** The latest message about nodes whose state changed. */
   readonly announcement: string | undefined;
+  /** The age of the data, once it is too old to count as current. */
+  readonly staleSeconds?: number;
 }
 
 /** Returns the model after a poll of the daemon. */
@@ -18,20 +21,38 @@ export function updateModel(
   return {
     ...update,
     nodes: update.nodes.toSorted((a, b) => compareNaturally(a.name, b.name)),
-    jobs: qualifyIfShared(update.jobs),
+    // The viewer is unknown, and an ID such as `ben/41` works for everybody.
+    jobs: update.jobs.map((job) => qualifyForViewer(job, undefined)),
     announcement: changes ? `${new Date().toLocaleTimeString()} ${changes}` : before?.announcement,
   };
 }
 
-/** Gives detached jobs IDs such as `ben/41` if several users have any, since the viewer is unknown. */
-function qualifyIfShared(jobs: Model['jobs']): Model['jobs'] {
-  const users = new Set(jobs.filter((job) => !isForeground(job)).map(({ user }) => user));
-  return users.size > 1 ? jobs.map((job) => qualifyForViewer(job, undefined)) : jobs;
+/**
+ * Returns what still holds of a model that is `staleSeconds` old: which nodes there are, and which
+ * jobs there were. The state of the nodes and their GPUs is unknown, as is why a job waits.
+ */
+export function toStaleModel({ self, nodes, jobs }: Model, staleSeconds: number): Model {
+  const unknown = { state: 'unknown', cost: null, jobs: 0, note: '' } as const;
+  const reason = `as of ${formatSeconds(staleSeconds)} ago`;
+  return {
+    self,
+    nodes: nodes.map(({ gpus, ...node }) => ({ ...node, ...unknown })),
+    jobs: jobs.map((job) =>
+      isFinished(job) ? job : { ...job, reason, gpuUtilization: undefined },
+    ),
+    announcement: undefined,
+    staleSeconds,
+  };
 }
 
 /** Returns whether jobs can be placed on a node. */
 export function isUsable({ cost }: NodeStatus): boolean {
   return cost !== null;
+}
+
+/** Returns how many of a node's CPUs are in use. Its load also counts the processes that wait. */
+export function countUsedCpus({ usedCpus = 0, cpus }: NodeStatus): number {
+  return Math.min(usedCpus, cpus);
 }
 
 /** Compares names naturally, so that node-2 precedes node-10. */

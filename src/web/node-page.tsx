@@ -5,7 +5,7 @@ import { Badge, Heading, Stats } from './components.tsx';
 import { formatBytes, formatCpus, formatFreeGpus, formatLoad, formatSeconds } from './format.ts';
 import { GpuSection } from './gpu-section.tsx';
 import { HistoryCharts } from './history-charts.tsx';
-import type { Model } from './model.ts';
+import { countUsedCpus, type Model } from './model.ts';
 import { QueueView } from './queue.tsx';
 
 /** Renders the page of the named node. */
@@ -29,7 +29,7 @@ export function NodePage({ self, nodes, jobs, name }: Model & { name: string }) 
 function listStats(node: NodeStatus) {
   return {
     'GPUs free': formatFreeGpus([node]),
-    'CPUs used': `${formatLoad(node.usedCpus ?? 0)} of ${formatCpus(node.cpus)}`,
+    'CPUs used': `${formatLoad(countUsedCpus(node))} of ${formatCpus(node.cpus)}`,
     'CPUs reserved': formatCpus(node.reservedCpus ?? 0),
     load: formatLoad(node.load),
     'load average': formatLoad(node.loadavg),

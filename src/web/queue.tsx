@@ -1,5 +1,4 @@
 /** The queue view: running, pending and finished jobs, in the same order as in `dshctl jobs`. */
-import { useState } from 'preact/hooks';
 import { describeArrays } from '../core/jobs/array-progress.ts';
 import { countJobs, elapsedSeconds, isFinished, jobKey } from '../core/jobs/job-state.ts';
 import type { JobReport } from '../core/wire/control-report.ts';
@@ -12,6 +11,7 @@ import {
   formatSeconds,
 } from './format.ts';
 import type { Model } from './model.ts';
+import { useViewState } from './navigation.ts';
 import { jobHref } from './route.ts';
 import { type Column, SortableTable } from './sortable-table.tsx';
 import { Timeline } from './timeline.tsx';
@@ -20,10 +20,11 @@ const INITIAL_ROWS_PER_GROUP = 15;
 
 /** Renders the job counts, a table that the user can filter, and the timeline. */
 export function QueueView({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
-  const [filter, setFilter] = useState('');
-  const [limit, setLimit] = useState(INITIAL_ROWS_PER_GROUP);
+  const [filter, setFilter] = useViewState('filter', '');
+  const [limit, setLimit] = useViewState('limit', INITIAL_ROWS_PER_GROUP);
+  const wanted = filter.trim().toLowerCase();
   const matching = jobs.filter(({ id, user, state, node, name = '', command }) =>
-    [id, user, state, node, name, command].some((text) => text.includes(filter)),
+    [id, user, state, node, name, command].some((text) => text.toLowerCase().includes(wanted)),
   );
   const rows = limitGroups(matching, limit);
   const omitted = matching.length - rows.length;
@@ -35,7 +36,12 @@ export function QueueView({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
       <div class="tools">
         <span>{counts.join(', ')}</span>
         <label>
-          Filter <input type="search" onInput={(event) => setFilter(event.currentTarget.value)} />
+          Filter{' '}
+          <input
+            type="search"
+            value={filter}
+            onInput={(event) => setFilter(event.currentTarget.value)}
+          />
         </label>
         {omitted > 0 && (
           <button onClick={() => setLimit(limit * 4)}>
@@ -44,6 +50,7 @@ export function QueueView({ self, jobs }: Pick<Model, 'self' | 'jobs'>) {
         )}
       </div>
       <p class="arrays">{describeArrays(matching).slice(0, limit).join('\n')}</p>
+      {rows.length === 0 && wanted && <p class="muted">No job matches the filter.</p>}
       {rows.length > 0 && (
         <SortableTable caption="Jobs" columns={listColumns(jobs)} items={rows} keyOf={jobKey} />
       )}

@@ -13,12 +13,17 @@ export function nodeHref(name: string): string {
   return `#/node/${encodeURIComponent(name)}`;
 }
 
-/** Returns the URL fragment of a job's page. */
+/** Returns the URL fragment of a job's page. For pending tasks, that is their array's page. */
 export function jobHref(job: { user: string; id: string }): string {
-  return `#/job/${encodeURI(formatJobPath(job))}`;
+  return `#/job/${encodeURI(omitTaskRange(formatJobPath(job)))}`;
 }
 
-/** Returns `USER/ID`, which names a job in URLs whether or not the page shows the ID that way. */
+/** Turns `ada/15_[1-12]` into `ada/15`. A range changes whenever one of its tasks starts. */
+export function omitTaskRange(path: string): string {
+  return path.replace(/_\[.*/, '');
+}
+
+/** Returns `USER/ID`, which names a job in URLs even if it is a foreground job. */
 export function formatJobPath(job: { user: string; id: string }): string {
   return hasUserPrefix(job) ? job.id : jobKey(job);
 }

@@ -1,6 +1,6 @@
 /** A generic table that the user can sort. */
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useViewState } from './navigation.ts';
 
 /** The definition of one table column. */
 export interface Column<Item> {
@@ -18,7 +18,7 @@ interface TableProps<Item> {
   readonly columns: readonly Column<Item>[];
   readonly items: readonly Item[];
   keyOf(item: Item): string;
-  rowProps?(item: Item): { class: string; style: string };
+  rowProps?(item: Item): { class: string; style?: string };
 }
 
 /** Renders a table that is initially sorted by its first column, if that column is sortable. */
@@ -29,14 +29,16 @@ export function SortableTable<Item>({
   keyOf,
   rowProps,
 }: TableProps<Item>) {
-  const [{ by, sign }, setOrder] = useState({ by: 0, sign: 1 });
-  const sorted = items.toSorted((a, b) => sign * (columns[by]!.compare?.(a, b) ?? 0));
+  // The column is kept by its title, because columns come and go with the data.
+  const [{ by, sign }, setOrder] = useViewState(caption, { by: columns[0]!.title, sign: 1 });
+  const sortColumn = columns.find(({ title }) => title === by);
+  const sorted = items.toSorted((a, b) => sign * (sortColumn?.compare?.(a, b) ?? 0));
   const direction = sign > 0 ? 'ascending' : 'descending';
 
-  const headers = columns.map(({ title, compare, class: classes }, index) => {
-    const sort = () => setOrder({ by: index, sign: index === by ? -sign : 1 });
+  const headers = columns.map(({ title, compare, class: classes }) => {
+    const sort = () => setOrder({ by: title, sign: title === by ? -sign : 1 });
     return (
-      <th scope="col" class={classes} aria-sort={compare && index === by ? direction : undefined}>
+      <th scope="col" class={classes} aria-sort={compare && title === by ? direction : undefined}>
         {compare ? <button onClick={sort}>{title}</button> : title}
       </th>
     );
@@ -46,7 +48,9 @@ export function SortableTable<Item>({
     <tr key={keyOf(item)} {...rowProps?.(item)}>
       <th scope="row">{columns[0]!.render(item)}</th>
       {columns.slice(1).map((column) => (
-        <td class={column.class}>{column.render(item)}</td>
+        <td class={column.class} data-title={column.title}>
+          {column.render(item)}
+        </td>
       ))}
     </tr>
   ));

@@ -4,17 +4,19 @@ import { formatRtt } from '../core/text/quantity.ts';
 import type { NodeStatus } from '../core/wire/node-status.ts';
 import { NodeLink } from './components.tsx';
 import { formatBytes, formatCpus, formatFreeGpus, formatLoad } from './format.ts';
-import { compareNaturally, type Model } from './model.ts';
+import { compareNaturally, countUsedCpus, type Model } from './model.ts';
 import { type Column, SortableTable } from './sortable-table.tsx';
 
 /** Renders the sortable table of nodes. */
 export function NodeTable({ nodes }: Pick<Model, 'nodes'>) {
   const caption = 'Nodes; select a column header to sort';
   const hasGpus = nodes.some(({ gpus }) => gpus);
+  const hasMetrics = nodes.some(({ state }) => state !== 'unknown');
+  const columns = hasMetrics ? nodeColumns : labelColumns;
   return (
     <SortableTable
       caption={caption}
-      columns={nodeColumns.filter((column) => hasGpus || column !== gpuColumn)}
+      columns={columns.filter((column) => hasGpus || column !== gpuColumn)}
       items={nodes}
       keyOf={({ name }) => name}
     />
@@ -28,7 +30,7 @@ const gpuColumn: Column<NodeStatus> = {
   compare: (a, b) => tallyGpus([a]).free - tallyGpus([b]).free,
 };
 
-const nodeColumns: readonly Column<NodeStatus>[] = [
+const labelColumns: readonly Column<NodeStatus>[] = [
   {
     title: 'name',
     render: ({ name }) => <NodeLink name={name} />,
@@ -39,10 +41,14 @@ const nodeColumns: readonly Column<NodeStatus>[] = [
     render: (node) => node.state,
     compare: (a, b) => compareNaturally(a.state, b.state),
   },
+];
+
+const nodeColumns: readonly Column<NodeStatus>[] = [
+  ...labelColumns,
   gpuColumn,
   metricColumn('load', ({ load }) => load, formatLoad),
   metricColumn('CPUs', ({ cpus }) => cpus, formatCpus),
-  metricColumn('used', ({ usedCpus }) => usedCpus, formatLoad),
+  metricColumn('used', countUsedCpus, formatLoad),
   metricColumn('reserved', ({ reservedCpus }) => reservedCpus, formatCpus),
   metricColumn('free', ({ freeBytes }) => freeBytes, formatBytes),
   metricColumn('memory', ({ totalBytes }) => totalBytes, formatBytes),

@@ -23,7 +23,7 @@ export function Timeline({ jobs }: Pick<Model, 'jobs'>) {
       ))}
       <div class="axis">
         {[1, 0.75, 0.5, 0.25, 0].map((share) => (
-          <span>{share ? `${formatSeconds(share * windowSeconds)} ago` : 'now'}</span>
+          <span>{share ? `${formatSeconds(share * windowSeconds)} ago` : 'latest'}</span>
         ))}
       </div>
       {omittedNodes > 0 && <p class="muted">and {formatCount(omittedNodes, 'more node')}</p>}

@@ -123,7 +123,7 @@ export function createDaemonConnection(
   return {
     ...reconnectingLink,
     trackReservation: (link, jobId, details, reuse) =>
-      trackJob(reservations, { link, jobId, details, reuse }),
+      trackJob(reservations, { link, jobId, details: { ...details, firstJob: jobId }, reuse }),
     takeSpare: (label, key, profile) => takeSpare(reservations, label, key, profile),
   };
 }
@@ -229,7 +229,8 @@ function takeSpare(
   reservations.spares.delete(spare);
   const { link, jobId, reuse } = spare;
   link.notify({ op: 'reused', job: jobId, label });
-  const details = { ...spare.details, label };
+  // The daemon gives this job a number of its own, and does not report it.
+  const details = { ...spare.details, label, firstJob: undefined };
   const reservation = trackJob(reservations, { link, jobId, details, reuse });
   return { ...reuse!.placement, nodesToWarm: undefined, reservation };
 }

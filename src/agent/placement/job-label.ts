@@ -1,5 +1,6 @@
 /** Describes a command for the daemon's list of jobs. */
 import { orUndefined } from '../../core/result.ts';
+import { shortenText } from '../../core/text/clean-text.ts';
 import { peekArguments } from '../../core/wire/command.ts';
 import { LABEL_COMMAND_MAX } from '../../core/wire/constraints.ts';
 import type { JobLabel } from '../../core/wire/control-request.ts';
@@ -7,6 +8,9 @@ import { identifyProcess } from '../../os/processes/process-tree.ts';
 import { readUser } from '../../os/user.ts';
 import { getWatchablePid } from '../filesystem/session/fence.ts';
 import type { JobRequest } from '../request.ts';
+
+/** Enough UTF-8 to tell that a command is too long for a label, at 3 bytes per character. */
+const PEEKED_BYTES = 3 * (LABEL_COMMAND_MAX + 1);
 
 let userName: string | undefined;
 
@@ -19,16 +23,13 @@ export function createJobLabel(request: JobRequest): JobLabel {
   const { command, environment, detached, isWarmUp } = request;
   const client = orUndefined(() => identifyProcess(getWatchablePid(request)));
   const visibility = environment['DSH_SHOW'] || 'command';
-  const args = peekArguments(command, LABEL_COMMAND_MAX).slice(
-    0,
-    countVisibleArguments(visibility),
-  );
+  const args = peekArguments(command, PEEKED_BYTES).slice(0, countVisibleArguments(visibility));
   const text = args.map((arg) => Buffer.from(arg).toString()).join(' ');
   userName ??= readUser().name;
 
   return {
     user: userName,
-    command: text.slice(0, LABEL_COMMAND_MAX),
+    command: shortenText(text, LABEL_COMMAND_MAX),
     ...((isWarmUp || visibility === 'internal') && { isInternal: true }),
     ...(client && { clientPid: client.pid, clientStartTicks: Number(client.startTicks) }),
     ...(detached !== undefined && { detached }),

@@ -6,6 +6,7 @@ import type { DaemonInfo, Counters, JobReport } from '../../core/wire/control-re
 import { ADMIN_SUFFIX, type ControlReply } from '../../core/wire/control.ts';
 import type { NodeStatus } from '../../core/wire/node-status.ts';
 import type { ControlRequest } from '../../core/wire/control-request.ts';
+import { shortenText } from '../../core/text/clean-text.ts';
 import { type JobConstraints, LABEL_COMMAND_MAX } from '../../core/wire/constraints.ts';
 import { getMountNeed, type MountNeed } from './mount-need.ts';
 import { findPrivateDirectory, privatePaths } from '../../installation/private-directory.ts';
@@ -167,7 +168,7 @@ function splitPublication(
 /** Returns a deep copy in which no string is longer than the daemon accepts. */
 function truncateStrings<Item>(items: readonly Item[]): Item[] {
   const truncate = (_key: string, value: unknown): unknown =>
-    typeof value === 'string' ? value.slice(0, LABEL_COMMAND_MAX) : value;
+    typeof value === 'string' ? shortenText(value, LABEL_COMMAND_MAX) : value;
   return JSON.parse(JSON.stringify(items, truncate));
 }
 

@@ -12,7 +12,7 @@ import { endTurn } from '../queue/announcements.ts';
 import { withdrawJob } from '../queue/pending-jobs.ts';
 import type { ControlRequest, JobLabel } from '../wire/control-request.ts';
 import { defaultConstraints } from '../wire/constraints.ts';
-import { registerFinish, registerJob, registerStart } from '../jobs/job-registry.ts';
+import { registerFinish, registerJob, registerStart, restoreJobId } from '../jobs/job-registry.ts';
 import { requestReservation } from '../placement/reservations.ts';
 import { toAllocation } from '../wire/allocation.ts';
 
@@ -188,7 +188,7 @@ export function resumeJob(
   client: number,
   request: Extract<ControlRequest, { op: 'resume' }>,
 ): void {
-  const { id, node: name, runMs, pid, label } = request;
+  const { id, node: name, runMs, pid, label, firstJob } = request;
   const { state, nowMs, effects } = context;
   const nodeIndex = state.roster.indexByName.get(name);
   if (nodeIndex === undefined) {
@@ -208,6 +208,7 @@ export function resumeJob(
     undefined,
     request.gpus && { gpus: request.gpus },
   );
+  if (firstJob !== undefined) restoreJobId(state.registry, job, firstJob);
   registerStart(state.registry, job, pid, nowMs - runMs);
   markJobStarted(context, client, job, pid);
   effects.push({ type: 'reply', client, reply: { op: 'placed', id, ...placement } });

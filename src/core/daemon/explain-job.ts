@@ -29,7 +29,7 @@ export function explainJob(
     listPlacements(state.registry, nowMs).find((each) => each.job === job)?.id ?? `f${job}`;
   const reason = pending
     ? explainPending(context, pending, jobId)
-    : `job ${jobId} is not among the last ${DECISIONS_MAX} jobs that this daemon placed`;
+    : `job ${jobId} has no record of its placement: dshd keeps the last ${DECISIONS_MAX}, until it restarts`;
   return { op: 'refused', id, reason };
 }
 

@@ -20,7 +20,8 @@ export const FINISHED_JOBS_MAX = 1000;
 interface RegisteredJob {
   readonly job: number;
   /**
-   * The job's ID, if it cannot be derived because the job has taken over the reservation of `job`.
+   * The job's ID, if it cannot be derived: the job has taken over the reservation of `job`, or
+   * has its ID from an earlier daemon.
    */
   readonly id?: string;
   readonly node: string;
@@ -54,6 +55,15 @@ export function registerJob(
   const gpuIndexes = placed.gpuIndexes ?? previous?.gpuIndexes;
   const gpus = gpuIndexes?.length || placed.gpus || previous?.gpus;
   unfinished.set(placed.job, { label, ...placed, gpus, gpuIndexes });
+}
+
+/** Lists a resumed job under the number that an earlier daemon gave it, unless that is not free. */
+export function restoreJobId(registry: JobRegistry, job: number, firstJob: number): void {
+  const entry = registry.unfinished.get(job);
+  const id = `f${firstJob}`;
+  // A daemon that has lost its state counts from 1 again, and any client may send any number.
+  const isFree = firstJob < job && listPlacements(registry, 0).every((each) => each.id !== id);
+  if (entry && isFree) registry.unfinished.set(job, { ...entry, id });
 }
 
 /** Records a job's process ID and, on the first call, its start time. Ignores unknown jobs. */

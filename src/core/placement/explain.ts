@@ -3,6 +3,7 @@ import prettyMilliseconds from 'pretty-ms';
 import type { Context } from '../state/daemon-state.ts';
 import { formatRtt, formatSize } from '../text/quantity.ts';
 import type { TextColumn } from '../text/text-table.ts';
+import type { QueueOptions } from '../wire/constraints.ts';
 import type { DecisionReport, ExcludedNodes, ShortlistedNode } from '../wire/control-report.ts';
 import { byCost, selectCandidates } from './candidates.ts';
 import {
@@ -65,14 +66,21 @@ const loadSources = {
 };
 
 function describeConstraints({ constraints }: DecisionReport): string[] {
-  const { only, exclude, cpus, memoryBytes } = constraints;
+  const { only, exclude, cpus, memoryBytes, wait } = constraints;
   const parts = [
     ...(only.length > 0 ? [`only ${only.join(', ')}`] : []),
     ...(exclude.length > 0 ? [`not ${exclude.join(', ')}`] : []),
+    ...(wait?.gpus ? [describeGpuRequest(wait)] : []),
     ...(cpus === 1 ? [] : [`${cpus} cpus`]),
     ...(memoryBytes > 0 ? [`${formatSize(memoryBytes)} of memory`] : []),
   ];
   return parts.length > 0 ? [`constraints: ${parts.join('; ')}`] : [];
+}
+
+function describeGpuRequest({ gpus, gpuMemoryBytes, isFractional }: QueueOptions): string {
+  const memory = formatSize(gpuMemoryBytes);
+  if (isFractional) return `${memory} of a shared GPU`;
+  return `${gpus} GPU${gpus === 1 ? '' : 's'}${gpuMemoryBytes > 0 ? ` with ${memory}` : ''}`;
 }
 
 function describeExcluded({ excluded }: DecisionReport): string {

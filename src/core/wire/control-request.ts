@@ -169,6 +169,8 @@ const requestSchema = v.variant('op', [
     lockId: v.exactOptional(v.pipe(unsigned, v.minValue(1), v.maxValue(2 ** 32 - 1))),
     /** The job's GPUs, which count toward its user's fair share. */
     gpus: v.optional(v.array(grantedGpuSchema)),
+    /** The number that users know the job by, from the daemon that placed it. */
+    firstJob: v.optional(unsigned),
     /** How long the job has been running. */
     runMs: unsigned,
     pid,

@@ -28,13 +28,20 @@ interface HttpContext extends RouteSources {
   readonly engine: Engine;
 }
 
+/** The daemon's HTTP server. */
+export interface HttpServer {
+  /** The address of the web page. Absent if the daemon serves none. */
+  readonly url?: string;
+  close(): void;
+}
+
 /**
  * Starts the HTTP server, unless the port is 0. If the default port is in use, for example by
  * another user's daemon, dshd runs without an HTTP server.
  *
  * @throws If the user chose a port that is not available.
  */
-export async function startHttp(context: HttpContext, log: Log): Promise<{ close(): void }> {
+export async function startHttp(context: HttpContext, log: Log): Promise<HttpServer> {
   const { httpPort, isHttpPortGiven } = context.options;
   const disabled = { close(): void {} };
   if (httpPort === 0) return disabled;
@@ -47,12 +54,18 @@ export async function startHttp(context: HttpContext, log: Log): Promise<{ close
   }
 }
 
-async function openHttp(context: HttpContext, log: Log): Promise<Server> {
+async function openHttp(context: HttpContext, log: Log): Promise<HttpServer> {
   const { httpPort, listen } = context.options;
   const server = createLimitedServer(withGuard(loadOnDemand(context, log)));
-  await listenOn(server, httpPort, '--http-port', isLoopback(listen ?? '') ? listen : undefined);
+  const address = listen !== undefined && isLoopback(listen) ? listen : '127.0.0.1';
+  await listenOn(server, httpPort, '--http-port', address);
   setInterval(() => context.engine.recordHistory(), HISTORY_STEP_MS);
-  return server;
+  return { url: `http://${formatHost(address)}:${httpPort}/`, close: () => server.close() };
+}
+
+function formatHost(address: string): string {
+  if (address === '127.0.0.1') return 'localhost';
+  return address.includes(':') ? `[${address}]` : address;
 }
 
 function createLimitedServer(listener: RequestListener): Server {

@@ -92,6 +92,7 @@ function formatNames(names: readonly string[], countMax: number): string {
 export function describeDaemon(
   options: DshdOptions,
   { cluster, keys, broadcast }: Settings,
+  webPage: string | undefined,
 ): DaemonInfo {
   const { udpPort, statusPort, bestPort, clusterName, trustsNetwork } = options;
   const trustWithoutKey = trustsNetwork ? 'none' : 'loopback';
@@ -105,7 +106,7 @@ export function describeDaemon(
     keys: keys.map(({ id, secret }) => ({ id, fingerprint: fingerprintSecret(secret) })),
     trust: keys.length > 0 ? 'key' : trustWithoutKey,
     clusterName,
-    ...(options.httpPort !== 0 && { webPage: `http://localhost:${options.httpPort}/` }),
+    ...(webPage !== undefined && { webPage }),
     udpPort,
     statusPort,
     bestPort,

@@ -120,7 +120,7 @@ describe('the web page of a cluster with GPUs', { tags: ['chromium'] }, () => {
     );
     await page.locator('.bar', { hasText: 'idle-run' }).click();
     // The daemon has no record of the placement, and its message has the plain ID.
-    await page.getByText(/^job ben\/1 is not among the last/).waitFor();
+    await page.getByText(/^job ben\/1 has no record of its placement/).waitFor();
     expect([await page.title(), new URL(page.url()).hash]).toEqual([
       'dsh: job ben/1',
       '#/job/ben/1',
@@ -165,11 +165,46 @@ describe('the web page of a cluster with GPUs', { tags: ['chromium'] }, () => {
     ).toContain('1/5');
   });
 
+  test('sets a free GPU apart, and shows its model and memory on a phone', async () => {
+    const { page } = await open({ width: 390 });
+    expect(await rowOf(page, 'gpus', 'newton/gpu4').innerText()).toMatch(/free.*140 GiB\s+H200/s);
+    const backgrounds = await page.evaluate<string[]>(
+      "['free', 'allocated'].map((state) => getComputedStyle(document.querySelector('.gpus .' + state)).background)",
+    );
+    expect(backgrounds[0]).not.toBe(backgrounds[1]);
+  });
+
+  test('shows nothing as current while its daemon is frozen', async ({ onTestFinished }) => {
+    const { page } = await open({ width: 390, height: 600 });
+    await page.getByRole('button', { name: 'table' }).click();
+    await page.locator('.jobs').scrollIntoViewIfNeeded();
+    const { pid } = await daemon.about();
+    process.kill(pid, 'SIGSTOP');
+    onTestFinished(() => void process.kill(pid, 'SIGCONT'));
+
+    const banner = page.getByText(/this data is \d+s old/);
+    const { y, height } = (await banner.boundingBox())!;
+    expect(await page.evaluate('scrollY')).toBeGreaterThan(0);
+    expect([y >= 0, y + height <= 600]).toEqual([true, true]);
+    expect(await findAccessibilityViolations(page)).toEqual([]);
+    const views = { '': 'Cluster', 'node/newton': 'newton', 'job/ada/1': 'Job ada/1' };
+    for (const [view, name] of Object.entries(views)) {
+      await page.evaluate(`location.hash = '#/${view}'`);
+      await page.getByRole('heading', { name, level: 1 }).waitFor();
+      expect(await page.locator('body').innerText()).not.toMatch(/\b(now|free|ok|live)\b/i);
+    }
+
+    process.kill(pid, 'SIGCONT');
+    await rowOf(page, 'gpus', 'newton/gpu0').waitFor();
+    expect(await banner.count()).toBe(0);
+  });
+
   test('does not count the GPUs of a node that is down as free', async () => {
     const { page } = await open();
     await lab.host('newton').kill('dshd');
     await page.locator('[data-node=newton][data-state=down]').waitFor();
     expect(await firstStatOf(page)).toBe('GPUs free1 of 7');
-    expect((await cellsOf(rowOf(page, 'gpus', 'newton/gpu4'))).slice(1, 3)).toEqual(['down', '']);
+    const cells = await cellsOf(rowOf(page, 'gpus', 'newton/gpu4'));
+    expect(cells).toEqual(['newton/gpu4', 'down', '', '', '', '', 'H200']);
   });
 });

@@ -166,12 +166,37 @@ describe('the web page of a cluster with four nodes', { tags: ['chromium'] }, ()
     expect(await page.locator('th[aria-sort]').getAttribute('aria-sort')).toBe('descending');
   });
 
-  test('reports that its daemon has exited, and reconnects', async () => {
+  test("reports that its daemon has exited, and then shows a job's page again", async () => {
     const page = await open();
+    const job = start('newton', 'survivor');
+    await page.locator('tbody tr', { hasText: 'survivor' }).locator('th a').click();
+    await page.locator('tr.chosen').waitFor();
+    const heading = await page.locator('h1').textContent();
     await lab.host('kepler').kill('dshd');
-    await page.getByText('connection to dshd lost').waitFor();
+    await page.getByText('No update from dshd').waitFor();
     await lab.host('kepler').start();
-    await page.getByText('live').waitFor();
+    await page.getByText('has no record of its placement').waitFor();
+    expect(await page.locator('h1').textContent()).toBe(heading);
+    expect(await page.locator('#connection').textContent()).toBe('live');
+    await job.stop();
+  });
+
+  test('is at the address that dshctl status prints', async () => {
+    const { stdout } = await lab.runFrom('kepler', ['script', '-qc', 'dshctl status', '/dev/null']);
+    expect(stdout).toContain(`web page: ${url}`);
+  });
+
+  test('shows that a long command is shortened, and fits its page to a phone', async () => {
+    const page = await open({ width: 390 });
+    const job = start('newton', `👩‍🔬 ${'x'.repeat(200)}`);
+    await page.locator('tbody tr', { hasText: 'xxx' }).locator('th a').click();
+    await page.locator('tr.chosen').waitFor();
+    expect(await page.locator('pre').textContent()).toMatch(/^sh -c : 👩‍🔬 x+…$/u);
+    const overflows = await page.evaluate(
+      "[document.documentElement, document.querySelector('.wide')].map((e) => e.scrollWidth - e.clientWidth)",
+    );
+    expect(overflows).toEqual([0, 0]);
+    await job.stop();
   });
 
   test('loads at most 100 KiB for the first paint, all from its own origin', async () => {

@@ -101,6 +101,78 @@ describe('the queue view', { tags: ['chromium'] }, () => {
     daemon.publish('eve', [], ['41_9']);
   });
 
+  test("follows an array on its page, while the array's pending tasks start", async () => {
+    const { page } = await open();
+    daemon.publish('eve', [detachedJob('15_[1-12]', { progress: { pending: 12 } })], []);
+    onTestFinished(() => daemon.publish('eve', [], ['15_1', '15_[2-12]']));
+    await page.getByRole('link', { name: 'eve/15_[1-12]' }).click();
+    await page.getByRole('heading', { name: 'Array eve/15' }).waitFor();
+    const progress = { running: 1, pending: 11 };
+    const rows = [
+      detachedJob('15_1', { node: 'newton', progress }),
+      detachedJob('15_[2-12]', { progress }),
+    ];
+    daemon.publish('eve', rows, ['15_[1-12]']);
+    await page.getByText('array eve/15: 0 succeeded, 1 running, 11 pending').waitFor();
+    expect(await page.locator('tbody th').allTextContents()).toEqual(['eve/15_1', 'eve/15_[2-12]']);
+  });
+
+  test("wraps a long name on a job's page, and says where its log is", async () => {
+    const { page } = await open({ width: 390 });
+    daemon.publish('eve', [detachedJob('16', { name: 'resnet50_lr0.001_'.repeat(7) })], []);
+    onTestFinished(() => daemon.publish('eve', [], ['16']));
+    await page.getByRole('link', { name: 'eve/16' }).click();
+    await page.getByText('runs dshctl jobs eve/16 on kepler').waitFor();
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390);
+  });
+
+  test('filters in any case, and says if nothing matches', async () => {
+    const { page } = await open();
+    await page.getByLabel('Filter').fill('no such job');
+    await page.getByText('No job matches the filter').waitFor();
+    await page.getByLabel('Filter').fill('EVAL.py');
+    await page.getByText('0 running, 1 pending').waitFor();
+    expect(await page.locator('.jobs tbody th').allTextContents()).toEqual(['ben/42']);
+  });
+
+  test('returns from a job to the same filter, view, scroll position and focus', async () => {
+    const { page } = await open({ height: 400 });
+    await page.getByRole('button', { name: 'table' }).click();
+    await page.getByLabel('Filter').fill('python');
+    await page.getByRole('link', { name: 'ben/42' }).focus();
+    const scrollY = await page.evaluate<number>('scrollY');
+    expect(scrollY).toBeGreaterThan(0);
+    await page.keyboard.press('Enter');
+    await page.getByRole('heading', { name: 'Job ben/42' }).waitFor();
+    await page.goBack();
+    await page.getByRole('table', { name: 'Nodes;' }).waitFor();
+    expect(await page.getByLabel('Filter').inputValue()).toBe('python');
+    expect(await page.evaluate('[scrollY, document.activeElement.textContent]')).toEqual([
+      scrollY,
+      'ben/42',
+    ]);
+  });
+
+  test('keeps the explanation of a pending command current', async () => {
+    const { page } = await open();
+    function start(cpus: number) {
+      const args = ['--wait', `--cpus=${cpus}`, '-H', 'kepler', 'sleep', `60${cpus}`];
+      const child = spawn('dsh', args, { env: lab.environment('kepler') });
+      onTestFinished(() => void child.kill());
+      return child;
+    }
+    const holder = start(1);
+    await rowOf(page, 'sleep 601').getByText('running').waitFor();
+    start(2);
+    await rowOf(page, 'sleep 602').getByText('running').waitFor();
+    start(4);
+    await rowOf(page, 'sleep 604').getByRole('link').click();
+    const explanation = page.getByText(/^job f\d+ is waiting for/);
+    await explanation.filter({ hasText: '1 of 4 free' }).waitFor();
+    holder.kill();
+    await explanation.filter({ hasText: '2 of 4 free' }).waitFor();
+  });
+
   test('shows idle CPUs as reserved but unused, and the command that waits for them', async () => {
     const { page } = await open();
     const dsh = ['--wait', '--cpus=4', '-H', 'newton'];

@@ -12,18 +12,15 @@ describe('the model', () => {
     expect(model.nodes.map(({ name }) => name)).toEqual(['n1', 'n9', 'n10']);
   });
 
-  it.each([
-    ['one user has', 'ada', ['1', '2', 'f3']],
-    ['two users have', 'ben', ['ada/1', 'ben/2', 'f3']],
-  ])('shows job IDs that are unambiguous if %s detached jobs', (_title, user, ids) => {
-    const jobs = [
-      fakeJobReport(1, { id: '1' }),
-      fakeJobReport(2, { id: '2', user }),
-      fakeJobReport(3, { user: 'eve' }),
-    ];
-    expect(updateModel(undefined, { self: 'n1', nodes, jobs }).jobs.map(({ id }) => id)).toEqual(
-      ids,
-    );
+  it('shows job IDs that every user can type', () => {
+    const jobs = [fakeJobReport(1, { id: '1' }), fakeJobReport(3, { user: 'eve' })];
+    const model = updateModel(undefined, { self: 'n1', nodes, jobs });
+    expect(model.jobs.map(({ id }) => id)).toEqual(['ada/1', 'f3']);
+  });
+
+  it('counts no more CPUs as used than a node has', () => {
+    const overloaded = fakeNodeStatus('n3', { cpus: 2, usedCpus: 25.9 });
+    expect(formatClusterTotals([overloaded])['CPUs used']).toBe('2.00 of 2');
   });
 
   it('sums only usable nodes', () => {
