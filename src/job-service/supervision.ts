@@ -5,6 +5,7 @@ import { readLink } from '../os/read-files.ts';
 import {
   findTasks,
   formatTaskId,
+  isTaskFinished,
   type Job,
   type JobTask,
   type Task,
@@ -248,6 +249,9 @@ export async function changeTasks(
 
   const selected = selectTasks(service, ids);
   if (typeof change === 'string' && change !== 'cancel') refuseErased(service, selected);
+  if (change === 'requeue' || change === 'rerun' || change === 'rerun-failed') {
+    refuseOvertakenSingleton(service, selected);
+  }
 
   const changed: JobTask[] = [];
   for (const { job, task } of selected) {
@@ -269,6 +273,18 @@ export async function changeTasks(
   }
   if (submitters) service.store.addSubmitters(new Set(changed.map(({ job }) => job)), submitters);
   return changed.map(formatTaskId);
+}
+
+/** Refuses to restart a finished singleton, because it would wait only for the jobs before it. */
+function refuseOvertakenSingleton({ store }: Service, tasks: readonly JobTask[]): void {
+  for (const job of new Set(tasks.map((each) => each.job))) {
+    if (!job.dependency.includes('singleton') || !job.tasks.every(isTaskFinished)) continue;
+    const later = store.listUnfinished().find(({ id, name }) => id > job.id && name === job.name);
+    if (!later) continue;
+    throw new Error(
+      `job ${job.id} is a singleton, and could run beside job ${later.id}; submit it again`,
+    );
+  }
 }
 
 function refuseErased({ store }: Service, tasks: readonly JobTask[]): void {

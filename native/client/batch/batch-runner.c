@@ -41,7 +41,7 @@ struct attempt {
 	/* The status of the script or step, as wait(2) encodes it, once it has exited. */
 	bool has_exited;
 	int status;
-	bool has_received_sigterm, has_explained_sigterm;
+	bool has_received_sigint, has_received_sigterm, has_explained_sigterm;
 };
 
 static void on_job_signal(void *context, int number, const char *target)
@@ -77,8 +77,10 @@ static void handle_signals(struct attempt *attempt)
 		if (information.ssi_signo == SIGTERM)
 			on_sigterm(attempt);
 		/* `dshctl kill -s INT` cancels the job, so it arrives as a signal and not through the channel. */
-		if (information.ssi_signo == SIGINT)
+		if (information.ssi_signo == SIGINT) {
+			attempt->has_received_sigint = true;
 			signal_job(&attempt->processes, SIGINT, "command");
+		}
 	}
 	if (has_more_children)
 		handle_signals(attempt);
@@ -195,9 +197,13 @@ static void terminate_leftovers(struct attempt *attempt)
 {
 	if (!has_job_processes(&attempt->processes))
 		return;
-	/* The script's exit may be noticed before this process's own SIGTERM. */
-	if (attempt->has_received_sigterm || query_termination(attempt, false) ||
-	    attempt->has_received_sigterm) {
+	/*
+	 * The script's exit may be noticed before this process's own SIGTERM. A cancellation by SIGINT starts no
+	 * termination sequence.
+	 */
+	bool expects_sigterm = !attempt->has_received_sigterm && !attempt->has_received_sigint &&
+	                       query_termination(attempt, false);
+	if (expects_sigterm || attempt->has_received_sigterm) {
 		wait_for_leftovers(attempt, NEVER);
 		return;
 	}

@@ -1,9 +1,9 @@
 /* Creates a batch job's directory, and ensures that it is removed. */
 #include "job-directory.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "descendants.h"
 #include "descriptors.h"
 #include "diagnostic.h"
 #include "private-directory.h"
@@ -24,39 +25,49 @@ void fail_batch_job(const char *action, const char *path)
 	_exit(1);
 }
 
-/* Tools such as Go leave read-only directories. */
-static int unlock_entry(const char *path, const struct stat *status, int type, struct FTW *position)
+/*
+ * Removes what it can of an entry, but enters no other filesystem. nftw(3) would also compare the devices of files,
+ * which on overlayfs differ from that of their directory.
+ */
+static void remove_entry(int parent, const char *name, dev_t device)
 {
-	(void)position;
-	if ((type == FTW_D || type == FTW_DNR) && (status->st_mode & S_IRWXU) != S_IRWXU)
-		chmod(path, S_IRWXU);
-	return 0;
-}
-
-static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *position)
-{
-	(void)status, (void)type, (void)position;
-	remove(path);
-	return 0;
+	struct stat status;
+	if (unlinkat(parent, name, 0) == 0 || fstatat(parent, name, &status, AT_SYMLINK_NOFOLLOW) < 0 ||
+	    !S_ISDIR(status.st_mode) || status.st_dev != device)
+		return;
+	/* Tools such as Go leave read-only directories. */
+	if ((status.st_mode & S_IRWXU) != S_IRWXU)
+		fchmodat(parent, name, S_IRWXU, 0);
+	DIR *directory = fdopendir(openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+	if (directory == NULL)
+		return;
+	for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
+		if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+			remove_entry(dirfd(directory), entry->d_name, device);
+	closedir(directory);
+	unlinkat(parent, name, AT_REMOVEDIR);
 }
 
 static void remove_tree(const char *path)
 {
-	enum { OPEN_DIRECTORIES_MAX = 64 };
-	nftw(path, unlock_entry, OPEN_DIRECTORIES_MAX, FTW_PHYS | FTW_MOUNT);
-	nftw(path, remove_entry, OPEN_DIRECTORIES_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+	struct stat status;
+	if (lstat(path, &status) == 0)
+		remove_entry(AT_FDCWD, path, status.st_dev);
 }
 
 _Noreturn static void run_guard(const char *path, int pipe_end)
 {
 	setsid();
 	close_descriptors_except(&pipe_end, 1);
-	pid_t group = 0;
-	/* Nothing follows the group, so the last read waits until the pipe closes. */
-	while (read(pipe_end, &group, sizeof group) > 0)
+	pid_t session = 0;
+	/* Nothing follows the session, so the last read waits until the pipe closes. */
+	while (read(pipe_end, &session, sizeof session) > 0)
 		continue;
-	if (group > 0)
-		kill(-group, SIGKILL);
+	/* The script's own group dies at once, so that it cannot fork while the others are found. */
+	if (session > 0) {
+		kill(-session, SIGKILL);
+		kill_session(session);
+	}
 	remove_tree(path);
 	_exit(0);
 }
@@ -108,9 +119,9 @@ int listen_in_job_directory(const struct job_directory *directory, const char *n
 	return listener;
 }
 
-void guard_script(const struct job_directory *directory, pid_t group)
+void guard_script(const struct job_directory *directory, pid_t session)
 {
-	(void)!write(directory->guard_pipe, &group, sizeof group);
+	(void)!write(directory->guard_pipe, &session, sizeof session);
 }
 
 void remove_job_directory(struct job_directory *directory)

@@ -19,8 +19,8 @@ void create_job_directory(struct job_directory *directory, const char *name);
 const char *locate_in_job_directory(const struct job_directory *directory, const char *name);
 /* Returns a socket that listens at an entry. Exits on failure. */
 int listen_in_job_directory(const struct job_directory *directory, const char *name);
-/* Tells the guard which process group to kill. */
-void guard_script(const struct job_directory *directory, pid_t group);
+/* Tells the guard which session to kill. */
+void guard_script(const struct job_directory *directory, pid_t session);
 /* Removes the directory, and stops its guard. */
 void remove_job_directory(struct job_directory *directory);
 /* Prints "cannot ACTION PATH" with the reason in errno, and exits with status 1. */

@@ -151,6 +151,23 @@ grep status o`);
       'gone',
     ],
     [
+      'a killed parent of a script that has started another process group',
+      `sbatch -QW -w h1 --wrap 'exec 3>lock; flock 3; timeout 999 sh -c "touch up; sleep 999" & until [ -e up ]; do :; done; kill -9 $PPID; wait'; flock lock echo gone`,
+      'gone',
+    ],
+    [
+      'a SIGINT that a background process ignores',
+      `sbatch -Qw h2 --wrap 'exec 3>lock; flock 3; sleep 999 & touch up; wait'; await '[ -e up ]'
+      dshctl kill -s INT 1; flock lock echo gone`,
+      'gone',
+    ],
+    [
+      'a requeued singleton, by refusing it while its successor is unfinished',
+      `sbatch -QW -J z -d singleton --wrap true; sbatch -Q -J z -d singleton --wrap 'sleep 999'
+      scontrol requeue 1 2>&1 | grep -o 'could run beside job 2'; scancel 2`,
+      'could run beside job 2',
+    ],
+    [
       'a full home directory',
       `mkdir small; mount -t tmpfs -o size=200k none small; HOME=$PWD/small
       sbatch -Qw h1 --wrap 'exec 3>lock; flock 3; sleep 999'; await '[ -e lock ]'; yes >small/fill
