@@ -18,6 +18,10 @@ export function translateHostList([first = '', ...others]: readonly string[]): s
     return undefined;
   }
   if (/^(?:\d+\/)?:$/.test(first)) return "write this host's name instead";
+  // The lists and ranges of Slurm and pdsh.
+  const [, name] = /^(?:NodeName=)?([\w.-]+)(?:\[\d|,(?!lzo|cpp|auth))/.exec(first) ?? [];
+  const [number = ''] = /(?<=^[^,]*\[)\d+/.exec(first) ?? [];
+  if (name !== undefined) return `write '${name}${number}', with one node on each line`;
 
   const isLimit = (field: string): boolean => /^max[-_]slots=/.test(field);
   const groups = formats.map((format) => format.exec(first)?.groups).find(Boolean);

@@ -56,7 +56,7 @@ export async function logs(ids: readonly JobId[], options: LogsOptions): Promise
   const print = (run: readonly JobId[]): Promise<number> =>
     runOnSubmittingNodes(run, args, (local) => printLocalLogs(local, labeled));
   for (const run of splitIntoRuns(ids)) {
-    const next = await printOrUseCopies(run, print, labeled);
+    const next = await printOrUseCopies(run, print, labeled).catch(reportError);
     status ||= next;
   }
   return status;

@@ -1,5 +1,5 @@
 /** Implements `dshctl clean`, which is the only way in which a snapshot, a log or storage is deleted. */
-import { dshctlStatuses } from '../../cli/exit-status.ts';
+import { dshctlStatuses, ReportedFailure } from '../../cli/exit-status.ts';
 import { printJson, printLines, reportError } from '../../cli/output.ts';
 import { formatJobId, isTaskId, type JobId } from '../../core/detached/job-id.ts';
 import { TARGET_NODE_VARIABLE } from '../../core/names.ts';
@@ -125,6 +125,7 @@ async function cleanItem(item: StoredItem, options: CleanOptions): Promise<ItemR
     return { ...report, isDeleted, reason: isDeleted ? undefined : lines[0] };
   } catch (error) {
     reportError(error);
-    return { ...report, isSafe: false, reason: (error as Error).message, hasFailed: true };
+    const reason = error instanceof ReportedFailure ? 'its host has refused' : (error as Error).message;
+    return { ...report, isSafe: false, reason, hasFailed: true };
   }
 }

@@ -16,6 +16,10 @@ test.each([
   ['@node1/2', 'node1 cpus=2'],
   ['8/ann@node1', 'node1 cpus=8 ssh=ann@node1'],
   ['ann@node1 speed=2', 'node1 ssh=ann@node1 speed=2'],
+  ['node[01-16]', 'node01'],
+  ['NodeName=node[1-3]', 'node1'],
+  ['node1,node2', 'node1'],
+  ['node1,lzo', 'node1'],
   ['node1 slots=2 max_slots=4', 'node1 slots=2'],
 ])('the message for %s shows a valid line', (line, advice) => {
   expect(() => parseNodes(line)).toThrow(`write '${advice}'`);
