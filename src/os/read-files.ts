@@ -3,8 +3,8 @@
  * unreadable or has just disappeared is not an error.
  *
  * Each read opens the file again, because with files kept open, the daemon would miss new mounts
- * and replaced files. Keeping them open would save only 80 microseconds with cold caches, or 0.04 %
- * of a core (Node 20, Linux 6.18, 2026).
+ * and replaced files. Keeping /proc/loadavg open would save only about 35 microseconds of CPU time
+ * per read, or 0.02 % of a core at five reads a second (process.cpuUsage, Node.js 26.15).
  */
 import { accessSync, constants, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
 import * as v from 'valibot';

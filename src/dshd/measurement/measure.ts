@@ -180,9 +180,10 @@ const SCANNED_THREADS_MAX = 500;
 
 /**
  * The delay before the next scan, for each thread that the last one has read. Reading a thread
- * takes about 15 us (Node 20, Linux 6.18, 2026), so this pause keeps the scans below 0.5 % of a
- * core. The pause depends on the thread count, not on the measured duration of the scan. A scan can
- * take very long on a busy node, which is just when fresh counts matter most.
+ * takes about 35 us of CPU time on a busy host (process.cpuUsage, Node.js 26.15), so this pause
+ * keeps the scans at about 1 % of a core. The pause depends on the thread count, not on the
+ * measured duration of the scan. A scan can take very long on a busy node, which is just when fresh
+ * counts matter most.
  */
 const PAUSE_MS_PER_THREAD = 3;
 
