@@ -1,4 +1,10 @@
-/** Opens the job database, migrates its schema, and reserves the space that a full disk would deny. */
+/**
+ * Opens the job database, migrates its schema, and reserves the space that a full disk would deny.
+ *
+ * To change the schema, append a migration. Then add a dump of a real database to
+ * `test/fixtures/job-stores`, and never edit the older ones. A database of a later version is
+ * refused.
+ */
 import {
   chmodSync,
   existsSync,

@@ -1,6 +1,10 @@
 /**
  * Identifies the _submitters_ of a job to the job service: the process that has submitted or rerun it,
  * and all ancestors of that process. `dshctl wait --all` counts a finished job for each of them.
+ *
+ * That command takes the nearest of its own ancestors in the same session that is a submitter.
+ * Having reported a job, it marks the job as known to that shell and its ancestors, which learn the
+ * outcome from the shell's own status.
  */
 import { readBootId } from '../../os/boot-id.ts';
 import { listLineage, type ProcessStatus, readProcess } from '../../os/processes/process-tree.ts';

@@ -1,4 +1,11 @@
-/** Corrects a record for what may have happened since it was saved: a kill, a wipe or a restored disk. */
+/**
+ * Corrects a record for what may have happened since it was saved: a kill, a wipe or a restored
+ * disk.
+ *
+ * A restored workspace empties the base, and a wiped one loses the missing names, which makes them
+ * new local files. The node's marker shows a wipe, and the time of its lock file shows a restore.
+ * Removals count only while the record has a command whose results have not been fetched.
+ */
 import {
   type BaseUpdate,
   findRejection,

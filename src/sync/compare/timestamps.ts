@@ -2,6 +2,10 @@
  * Chooses the modification times of copied files, in either direction. The two clocks may differ, so
  * a time cannot be copied as it is. Instead, each file is placed among the receiver's files as it is
  * among the sender's. This file touches no filesystem.
+ *
+ * Each unchanged file and directory is an _anchor_, whose time is known on both sides, and a copy
+ * goes between the same anchors on the receiver as on the sender. A directory gets its time after
+ * its contents, because dsh's own renames change it.
  */
 import { formatNames } from '../../core/text/name-list.ts';
 import type { Base, CommonState } from '../../project/files/base.ts';

@@ -1,4 +1,9 @@
-/** Examines what commands have written outside the copied set. That stays on the node. */
+/**
+ * Examines what commands have written outside the copied set. That stays on the node.
+ *
+ * After a command, the node searches an ignored directory for one file if it is undecided, and for
+ * one change if the last build was on another node.
+ */
 import { toRuleKey } from '../../project/copy/decisions.ts';
 import { isDisposable } from '../../project/copy/disposable.ts';
 import { findIgnoreRules } from '../../project/copy/ignored.ts';

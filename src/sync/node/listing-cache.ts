@@ -3,6 +3,15 @@
  * output of each listing, and the node sends the difference. Hashes verify the old copies and the
  * result, so either side's files may be missing, torn or out of date, and need neither locks nor
  * flushes.
+ *
+ * A request has the hash of the caller's copy, and a script is sent only when it changes. The
+ * response (`print_changes` in `packaging/host/workspace.sh`) has the hash of the new output, and
+ * its difference from that copy. If the copies differ, as after a kill or with a second caller, the
+ * node sends the difference from nothing. If it lacks the script or the space, or if the result has
+ * another hash or lacks the final field, the caller runs the script without a cache, which also
+ * reports a failure.
+ *
+ * The size limit of a listing applies both to what arrives and to what the cache makes of it.
  */
 import { createHash, hash } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

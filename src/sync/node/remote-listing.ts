@@ -1,4 +1,14 @@
-/** Lists and hashes the files in a workspace. Nothing that the node reports is trusted. */
+/**
+ * Lists and hashes the files in a workspace. Nothing that the node reports is trusted.
+ *
+ * The node runs git and find for every listing, which has two parts. The first has git's status of
+ * each repository, and the _children_ of each directory that may have ignored ones in it. The
+ * second has the _descendants_ of the others, such as included data sets. The first is requested at
+ * once, for the repositories and directories of the last listing.
+ *
+ * An ignored directory is entered only for an included path or pattern. Otherwise, the listing only
+ * looks for the markers that make it disposable.
+ */
 import { dirname } from 'node:path';
 import { hasDisposableName, isDisposable, MARKER_NAMES } from '../../project/copy/disposable.ts';
 import type { PathFilter } from '../../project/copy/path-filter.ts';

@@ -1,6 +1,11 @@
 /**
  * The local record of a workspace. It is kept locally, because the node is not trusted.
  * `record-format.ts` defines how it is stored.
+ *
+ * The base has a file of its own, and the record holds the difference from that, until too many
+ * names have changed. What applies to all nodes is in `src/project/copy/project-record.ts`: the
+ * conflicts that the next command must mention, the hosts with builds, and each host's undecided
+ * results.
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { acquireLock } from '../../os/blocking-calls.ts';

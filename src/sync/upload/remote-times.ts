@@ -1,4 +1,9 @@
-/** Applies `timestamps.ts` to an upload. This file touches no filesystem. */
+/**
+ * Applies `timestamps.ts` to an upload. This file touches no filesystem.
+ *
+ * After a conflict, reverted files need the node's current time, so the node's files that must stay
+ * newer are touched too.
+ */
 import { dirname } from 'node:path';
 import { findRejection } from '../../project/files/base.ts';
 import { hasSameContents } from '../../project/files/digest.ts';

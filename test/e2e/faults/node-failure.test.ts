@@ -1,7 +1,7 @@
 /**
  * Tests the outcome that dsh reports if a node fails at each point in a command's life cycle, and
  * that a command that may have started is rerun only with --retry. docs/internals/failures.md has
- * the table.
+ * the rules.
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

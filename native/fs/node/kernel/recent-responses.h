@@ -6,6 +6,9 @@
  * kernel does not report when it is done with a response, but the thread holds the lock of the request's inode
  * until then, and sends no other request. So an invalidation that concerns a live thread's latest response is
  * repeated once that lock has been free.
+ *
+ * For the same reason, the node invalidates a directory that a command changes while another thread
+ * may be applying its lookup.
  */
 #ifndef DSH_RECENT_RESPONSES_H
 #define DSH_RECENT_RESPONSES_H

@@ -1,6 +1,11 @@
 /*
  * Measures how long each command waits for the file server, so that the agent can explain a delay. Only this end
  * can tell: the file server sees neither the time on the link, nor which requests the node has answered early.
+ *
+ * After each second of waiting, the node reports the sums to the file server, which adds the bytes
+ * of each command and tells the agent. src/core/command/traffic.ts decides whether the link is to
+ * blame. With -v, the agent asks for the remainder when the command has exited, which takes a round
+ * trip.
  */
 #ifndef DSH_WAIT_METER_H
 #define DSH_WAIT_METER_H

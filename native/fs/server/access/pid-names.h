@@ -10,6 +10,14 @@
  * - Of two remote commands, it is the later one, before its change. Claims are in the ledger (runtime/ledger.h).
  * - If a local process came first, it is the remote command, before its change.
  * - If a local process comes second, its change cannot be prevented, and the owner of the claim fails.
+ *
+ * The file server marks the inodes in /tmp and /var/tmp with a hint. The node appends the IDs of
+ * the requesting process and its ancestors to each change of those inodes, so other paths cost
+ * nothing.
+ *
+ * PID namespaces would not solve the problem. They hide the node's processes from ps, kill and
+ * nvidia-smi, send orphans to an init instead of the supervisor, and cannot confine the caller's
+ * own IDs.
  */
 #ifndef DSH_SERVER_PID_NAMES_H
 #define DSH_SERVER_PID_NAMES_H

@@ -5,6 +5,10 @@
  *
  * The agent creates the descriptors (src/agent/filesystem/session/shared-descriptors.ts). A server that gets none
  * forms a group of its own. Nothing in the shared memory is used as a pointer, or as an index without a check.
+ *
+ * Members lock the group only briefly, but one that is stopped at that moment delays the others.
+ * The watches of a member that crashes stay until its group ends, so the agent starts a new group
+ * for later servers.
  */
 #ifndef DSH_SERVER_WATCH_GROUP_H
 #define DSH_SERVER_WATCH_GROUP_H

@@ -1,4 +1,9 @@
-/* The writes that have failed, and the checks that keep a command from destroying data because of them. */
+/*
+ * The writes that have failed, and the checks that keep a command from destroying data because of
+ * them.
+ *
+ * After any failed write, every later write(2), fsync(2) and close(2) on its handle fails too.
+ */
 #ifndef DSH_SERVER_FAILED_WRITES_H
 #define DSH_SERVER_FAILED_WRITES_H
 

@@ -7,6 +7,12 @@
  * node checks whether it sees that file (`sharing-check.ts`). This happens once per filesystem and
  * node. The result is cached until the channel closes or the mounts change on either side, so later
  * commands need no check.
+ *
+ * A network filesystem that the user cannot write counts as shared if both nodes mount the same
+ * server and path. Nodes on one kernel, such as those of the demo, can also compare their mount
+ * tables, where equal entries are the same mount. That decides for a mount that the user may not
+ * enter, such as /boot/efi. If the whole tables are equal, it also decides for network filesystems,
+ * which may be dead and are then never touched.
  */
 import { isInRunOrDevShm } from '../../../core/locality/paths.ts';
 import { isInPersistentDirectory } from '../../../installation/private-directory.ts';
