@@ -1,5 +1,6 @@
 /** Generates the C headers with the definitions that the native programs share with TypeScript. */
 import type { CommandSpec, OptionSpec } from '../../src/cli/command-spec.ts';
+import { formatShortHelp } from '../../src/cli/programs/dsh.ts';
 import { BUILD_HELP, MAKE_HELP } from '../../src/cli/programs/dsh-build.ts';
 import { formatHeaderFile, formatList, quote } from './c-syntax.ts';
 import { renderHelp } from './help-text.ts';
@@ -36,7 +37,7 @@ export function formatHelpHeader(dshexec: CommandSpec): string {
 
 /** Returns the contents of `native/client/options/help.generated.h`. */
 export function formatClientHelpHeader(dsh: CommandSpec): string {
-  const texts = { DSH_HELP: renderHelp(dsh), BUILD_HELP, MAKE_HELP };
+  const texts = { DSH_HELP: renderHelp(dsh), SHORT_HELP: formatShortHelp(), BUILD_HELP, MAKE_HELP };
   const macros = Object.entries(texts).map(([name, text]) => formatTextMacro(name, text));
   return formatHeaderFile('DSH_CLIENT_HELP_H', macros.join('\n\n'));
 }

@@ -20,15 +20,24 @@ static void print_make_help(void)
 		waitpid(make, NULL, 0);
 }
 
-void print_help(const char *program)
+_Noreturn static void print_and_exit(const char *text)
 {
-	const char *text = strcmp(program, "dsh") == 0 ? DSH_HELP : BUILD_HELP;
-	if (strcmp(program, "dsh-make") == 0) {
-		print_make_help();
-		text = MAKE_HELP;
-	}
 	if (fputs(text, stdout) >= 0 && fflush(stdout) == 0)
 		exit(0);
 	print_diagnostic("cannot write to standard output: %s", strerror(errno));
 	exit(1);
+}
+
+void print_help(const char *program)
+{
+	if (strcmp(program, "dsh-make") == 0) {
+		print_make_help();
+		print_and_exit(MAKE_HELP);
+	}
+	print_and_exit(strcmp(program, "dsh") == 0 ? DSH_HELP : BUILD_HELP);
+}
+
+void print_short_help(void)
+{
+	print_and_exit(SHORT_HELP);
 }

@@ -81,7 +81,7 @@
 	"                              time limit for --coherence (default: 60s)\n" \
 	"\n" \
 	"Options:\n" \
-	"  -h, --help                  print this help\n" \
+	"  -h, --help                  print this help; -h prints only the common options\n" \
 	"      --version               print the version\n" \
 	"\n" \
 	"Exit status:\n" \
@@ -111,6 +111,52 @@
 	"\n" \
 	"  # Queue for a GPU in the background\n" \
 	"  dsh --detach --gpus 1 python train.py\n"
+
+#define SHORT_HELP \
+	"Usage: dsh [options] <COMMAND> [ARGUMENT...]\n" \
+	"\n" \
+	"Run COMMAND on the least loaded node of the cluster, as if it ran locally.\n" \
+	"\n" \
+	"Options:\n" \
+	"  -H, --host <NODE,...>     use only these nodes, or any ssh destination\n" \
+	"      --cpus <N>            queue for N CPUs, such as 4 or 0.5 (default for a\n" \
+	"                            queued job: 1)\n" \
+	"      --mem <SIZE>          queue for SIZE of free memory, such as 512M or 1.5G\n" \
+	"      --gpus <N>            queue for N whole GPUs on one node\n" \
+	"      --sh <SCRIPT>         run SCRIPT with /bin/sh; arguments become $1, $2 and\n" \
+	"                            so on\n" \
+	"      --timeout <DURATION>  kill the command after DURATION, such as 30, 1.5, 2m\n" \
+	"                            or 1h\n" \
+	"      --detach[=NODE]       run in the background and print the job ID; with\n" \
+	"                            NODE, hand a snapshot of the project over to that\n" \
+	"                            node\n" \
+	"      --name <NAME>         name the job; dshctl and --after accept NAME in\n" \
+	"                            place of its ID\n" \
+	"      --array <INDICES>     run one task for each of INDICES, such as 1-100 or\n" \
+	"                            0-90:10,95; with %N appended, at most N at a time\n" \
+	"      --after <JOB,...>     start only after these jobs have succeeded\n" \
+	"      --sync                copy the project to a remote node, run there, and\n" \
+	"                            bring the changes back\n" \
+	"      --include <PATH>      with NODE or --sync, copy a path or pattern although\n" \
+	"                            git ignores it; may be repeated, and the project\n" \
+	"                            remembers it\n" \
+	"  -v, --verbose             print the node and its traffic; -vv explains the\n" \
+	"                            choice\n" \
+	"\n" \
+	"Three ways to give a command its files:\n" \
+	"  By default, the node mounts your live files, and runs your software:\n" \
+	"    dsh python train.py\n" \
+	"\n" \
+	"  If the host cannot mount, --sync copies the project there and the changes\n" \
+	"  back, and runs the host's software:\n" \
+	"    dsh --sync -H pod python train.py\n" \
+	"\n" \
+	"  To close the laptop, --detach=NODE hands NODE a frozen copy of the project\n" \
+	"  and of your conda environment or virtualenv:\n" \
+	"    dsh --detach=kepler python train.py    # prints an ID, such as kepler:1\n" \
+	"    dshctl fetch kepler:1                  # later, gets the results\n" \
+	"\n" \
+	"For all options, run dsh --help, or man dsh.\n"
 
 #define BUILD_HELP \
 	"Usage: dsh-build [OPTION...] COMMAND [ARGUMENT...]\n" \

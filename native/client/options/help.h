@@ -4,5 +4,7 @@
 
 /* Prints the help of dsh, dsh-make or dsh-build, and exits. */
 _Noreturn void print_help(const char *program);
+/* Prints the common options of dsh, and exits. */
+_Noreturn void print_short_help(void);
 
 #endif

@@ -4,6 +4,7 @@
 #include <getopt.h>
 #include <string.h>
 
+#include "help.h"
 #include "hints.h"
 #include "option-values.h"
 
@@ -82,6 +83,8 @@ char **parse_options(int argc, char *argv[], void (*set_option)(enum option_id i
 		int result = getopt_long(argc, argv, short_options, long_options, NULL);
 		if (result == -1)
 			return argv + optind;
+		if (result == option_table[OPTION_HELP].letter)
+			print_short_help();
 		int id = find_option(result);
 		if (id < 0)
 			reject_option(result);

@@ -2,7 +2,8 @@
  * Defines the command line of dsh. The client is written in C and does not use commander, so `npm
  * run generate` turns this definition into `native/client/options/option-table.generated.h`.
  */
-import { type Command, Option } from '@commander-js/extra-typings';
+import { Command, Option } from '@commander-js/extra-typings';
+import { helpLayout } from '../help.ts';
 import { createProgram, formatExamples } from '../program.ts';
 
 const WAYS_HELP = `
@@ -25,10 +26,45 @@ Exit status:
   123 (command lost), 124 (timeout), 125 (not started),
   126 (not executable), 127 (not found).`;
 
+const USAGE = '[options] <COMMAND> [ARGUMENT...]';
+
+/** The options that most users need. */
+const COMMON_OPTIONS = [
+  '--host',
+  '--cpus',
+  '--mem',
+  '--gpus',
+  '--sh',
+  '--timeout',
+  '--detach',
+  '--name',
+  '--array',
+  '--after',
+  '--sync',
+  '--include',
+  '--verbose',
+];
+
+/** Returns what `dsh -h` prints: the common options, and where to find the others. */
+export function formatShortHelp(): string {
+  const full = createDsh();
+  const short = new Command('dsh')
+    .usage(USAGE)
+    .description('Run COMMAND on the least loaded node of the cluster, as if it ran locally.')
+    .helpOption(false)
+    .configureHelp(helpLayout);
+  for (const long of COMMON_OPTIONS) {
+    const { flags, description } = full.options.find((option) => option.long === long)!;
+    short.option(flags, description);
+  }
+  return `${short.helpInformation()}${WAYS_HELP}\n\nFor all options, run dsh --help, or man dsh.\n`;
+}
+
 /** Returns the definition of dsh's options and help. */
 export function createDsh(): Command {
   const dsh = createProgram('dsh')
-    .usage('[options] <COMMAND> [ARGUMENT...]')
+    .usage(USAGE)
+    .helpOption('-h, --help', 'print this help; -h prints only the common options')
     .description(
       'Run COMMAND on the least loaded node of the cluster, as if it ran locally. Arguments after COMMAND are passed to it. Use dshctl to create and inspect a cluster.',
     )

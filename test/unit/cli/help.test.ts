@@ -41,11 +41,21 @@ test.for(['sbatch', 'srun', 'squeue', 'scancel', 'sacct', 'sinfo', 'scontrol'])(
   },
 );
 
+test('dsh -h prints the common options, and names the full help', async () => {
+  const { stdout } = await run('dsh', '-h');
+  expect(stdout).toMatch(/--gpus[^]*dsh --help/);
+  expect(stdout).not.toContain('--coherence');
+  await expect(stdout).toMatchFileSnapshot('help/dsh-short.txt');
+});
+
 describe.for(programs)('$name', (program) => {
-  test.for(['-h', '--help'])('%s prints its help', async (flag) => {
-    const expected = { exitCode: 0, stdout: renderHelp(program), stderr: '' };
-    expect(await run(program.name, flag)).toMatchObject(expected);
-  });
+  test.for(program.name === 'dsh' ? ['--help'] : ['-h', '--help'])(
+    '%s prints its help',
+    async (flag) => {
+      const expected = { exitCode: 0, stdout: renderHelp(program), stderr: '' };
+      expect(await run(program.name, flag)).toMatchObject(expected);
+    },
+  );
 
   test('--version prints its name and version', async () => {
     const stdout = `${program.name} ${packageJson.version}\n`;
