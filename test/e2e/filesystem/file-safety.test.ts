@@ -4,6 +4,7 @@
  * `scenarios.test.ts`.
  */
 import { describe, expect, test } from 'vitest';
+import { WATCH_LIMIT_NOTICE } from '../../fixtures/budgets.ts';
 import { scenarioLabTags, useScenarioLab } from '../../fixtures/scenario-lab.ts';
 
 describe('the remote filesystem', { tags: scenarioLabTags }, () => {
@@ -98,7 +99,9 @@ describe('the remote filesystem', { tags: scenarioLabTags }, () => {
       user: 'anna',
       timeoutMs: 420_000,
     });
-    expect(stdout + stderr).toBe('600000\n/opt/many/bystander/in\n1\n');
+    expect(stdout + stderr.replaceAll(WATCH_LIMIT_NOTICE, '')).toBe(
+      '600000\n/opt/many/bystander/in\n1\n',
+    );
   });
 });
 

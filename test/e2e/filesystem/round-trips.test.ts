@@ -69,7 +69,7 @@ describe('on hosts that share nothing', { tags }, () => {
   });
 
   describe('with its outputs on the node', () => {
-    const { blocks } = readDocSection('docs/guide/slow-links.md', 'Keep outputs on the node');
+    const { blocks } = readDocSection('docs/slow-links.md', 'Keep outputs on the node');
     const [cargo, npm] = blocks[0]!.replaceAll('kepler', 'h2').split('\n');
     const run = (script: string) => lab.run(`cd outputs; ${script}`);
 

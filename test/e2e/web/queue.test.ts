@@ -168,9 +168,9 @@ describe('the queue view', { tags: ['chromium'] }, () => {
     start(4);
     await rowOf(page, 'sleep 604').getByRole('link').click();
     const explanation = page.getByText(/^job f\d+ is waiting for/);
-    await explanation.filter({ hasText: '1 of 4 free' }).waitFor();
+    await explanation.filter({ hasText: 'sleep 601' }).waitFor();
     holder.kill();
-    await explanation.filter({ hasText: '2 of 4 free' }).waitFor();
+    await explanation.filter({ hasText: 'sleep 602', hasNotText: 'sleep 601' }).waitFor();
   });
 
   test('shows idle CPUs as reserved but unused, and the command that waits for them', async () => {

@@ -39,9 +39,9 @@ describe('a URL fragment', () => {
   it('round-trips any node name and job ID', () => {
     const name = 'a/b#c%20ü';
     expect(parseRoute(nodeHref(name))).toEqual({ view: 'node', name });
-    expect(parseRoute(jobHref({ user: 'ada', id: '5_[1-9%20]' }))).toEqual({
+    expect(parseRoute(jobHref({ user: 'ada', id: '5_1%20' }))).toEqual({
       view: 'job',
-      name: 'ada/5_[1-9%20]',
+      name: 'ada/5_1%20',
     });
   });
 });

@@ -63,7 +63,7 @@ const scenarios: readonly Scenario[] = [
   {
     title: 'a second mount on the same node counts as another machine',
     script: `${prepare}; $on python3 insert.py a 2>/dev/null & wait_for test -s a
-      DSH_NODE_DIRS=/scratch $on python3 insert.py 2>errors & wait_for is_waiting_or_done errors
+      DSH_NODE_DIRS=/mnt $on python3 insert.py 2>errors & wait_for is_waiting_or_done errors
       rm a; wait $!; echo $?; wait; python3 count.py; cat errors`,
     expected: '0\n40 ok\n',
     expectedThroughDsh: /^0\n40 ok\ndsh: waiting for .*\/r\.db: another machine .*\n$/,

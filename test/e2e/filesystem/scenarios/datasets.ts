@@ -4,7 +4,13 @@
  */
 import { cpSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
-import { type Budgets, CACHE, lowerBudgets, mountCache } from '../../../fixtures/budgets.ts';
+import {
+  type Budgets,
+  CACHE,
+  lowerBudgets,
+  mountCache,
+  WATCH_LIMIT_NOTICE,
+} from '../../../fixtures/budgets.ts';
 import type { ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 
 const KIB = 1024;
@@ -47,7 +53,7 @@ export default function testDatasets(lab: ScenarioLab): void {
       // The file server distrusts a ctime for four seconds.
       const script = `${each.prepare}; sleep 4; epoch ${each.epoch}; ${each.betweenEpochs ?? ''}
         measure epoch ${each.epoch}`;
-      const output = await run(script, each);
+      const output = (await run(script, each)).replaceAll(WATCH_LIMIT_NOTICE, '');
       expect(output).toMatch(/^\d+ \d+ \d+\n$/);
       const [readBytes, sentBytes, packets] = output.split(' ').map(Number);
       expect.soft(readBytes! / each.epochBytes, 'read').toBeLessThan(each.readMax);

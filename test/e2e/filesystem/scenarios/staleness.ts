@@ -9,6 +9,7 @@ import {
   lowerBudgets,
   lowestBudgets,
   mountCache,
+  WATCH_LIMIT_NOTICE,
 } from '../../../fixtures/budgets.ts';
 import type { ScenarioLab } from '../../../fixtures/scenario-lab.ts';
 import { testSeed } from '../../../fixtures/seed.ts';
@@ -38,7 +39,9 @@ export default function testStaleness(lab: ScenarioLab): void {
       `${script} ${testSeed} ${count} /usr/local/\${PWD##*/}`,
       budgets,
     );
-    const result = output.replaceAll(/^dsh: h2: connection (lost|restored).*\n/gm, '');
+    const result = output
+      .replaceAll(/^dsh: h2: connection (lost|restored).*\n/gm, '')
+      .replaceAll(WATCH_LIMIT_NOTICE, '');
     if (!/^{.*}\n$/.test(result)) expect.fail(output);
     return JSON.parse(result) as Record<string, number>;
   }

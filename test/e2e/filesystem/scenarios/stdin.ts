@@ -27,7 +27,8 @@ const inputs = {
   'if it is a secret': 'seq 9 >~/.pgpass; exec <~/.pgpass; trap "rm ~/.pgpass" EXIT',
   'if it has become unreadable': 'seq 20000 >f; exec <f; chmod 0 f',
   'in /dev/shm': 'seq 9 >/dev/shm/stdin; exec </dev/shm/stdin',
-  'in a node-local directory': 'mkdir d; seq 20000 >d/f; exec <d/f; export DSH_NODE_DIRS=$PWD/d',
+  'in a node-local directory':
+    'f=/var/tmp/${PWD##*/}; seq 20000 >$f; exec <$f; export DSH_NODE_DIRS=/var/tmp',
   'with --node-system': 'seq 1000000 >f; exec <f; export DSH_NODE_SYSTEM=1',
 };
 

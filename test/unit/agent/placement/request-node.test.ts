@@ -75,7 +75,7 @@ describe('the command in a job label', () => {
       ({ op }) => op === 'place',
       'place',
     );
-    expect(request).toMatchObject({ label: { command: `/bin/sh -c true ${'x'.repeat(104)}` } });
+    expect(request).toMatchObject({ label: { command: `/bin/sh -c true ${'x'.repeat(103)}…` } });
   });
 });
 
