@@ -32,10 +32,7 @@ export const helpLayout: HelpConfiguration = {
   /** Aligns the long names, and shows the `=` that an optional value needs. */
   optionTerm: ({ flags, short }) => `${short ? '' : '    '}${flags.replace(' [', '[=')}`,
 
-  /**
-   * Shows only the first paragraph. The remaining paragraphs appear in the manual and the CLI
-   * reference.
-   */
+  /** Shows only the first paragraph. The remaining paragraphs appear in the manual page. */
   optionDescription(option) {
     const description = option.description.split('\n\n')[0]!;
     const summary = Object.assign(Object.create(option) as Option, { description });

@@ -16,8 +16,8 @@ const USAGE_STATUS = 2;
  * Creates the root command of a program, with `-h`, `--help` and `--version`. Its subcommands
  * inherit the conventions. A usage error prints one line and exits with `usageStatus`.
  *
- * Only the first paragraph of an option's description appears in `--help`. The manual and the CLI
- * reference show all paragraphs.
+ * Only the first paragraph of an option's description appears in `--help`. The manual page
+ * shows all paragraphs.
  */
 export function createProgram(name: string, usageStatus = USAGE_STATUS): Command {
   return new DshCommand(name)

@@ -115,7 +115,7 @@ echo "$0: $?"'`,
     },
     {
       names: ['testsuite/panic-tests.sh'],
-      reason: 'dsh refuses a named pipe as an argument (docs/reference/limitations.md)',
+      reason: 'dsh refuses a named pipe as an argument (docs/commands.md)',
     },
     {
       names: ['testsuite/unbuffered.sh'],

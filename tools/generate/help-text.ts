@@ -1,6 +1,6 @@
 /**
- * Extracts a command's help texts. The generators of the C headers, the manual pages and the CLI
- * reference all use these functions.
+ * Extracts a command's help texts. The generators of the C headers and the manual pages
+ * use these functions.
  */
 import type { CommandSpec } from '../../src/cli/command-spec.ts';
 

@@ -1,6 +1,6 @@
 /**
  * The JSON bodies that dshd serves under /api/v1. `src/dshd/http/routes.ts` maps paths to them, and
- * docs/reference/openapi.json is generated from that file and this one. Later versions may add
+ * docs/openapi.json is generated from that file and this one. Later versions may add
  * fields, but must not change the meaning of existing ones.
  */
 import * as v from 'valibot';

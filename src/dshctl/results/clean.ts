@@ -125,7 +125,8 @@ async function cleanItem(item: StoredItem, options: CleanOptions): Promise<ItemR
     return { ...report, isDeleted, reason: isDeleted ? undefined : lines[0] };
   } catch (error) {
     reportError(error);
-    const reason = error instanceof ReportedFailure ? 'its host has refused' : (error as Error).message;
+    const reason =
+      error instanceof ReportedFailure ? 'its host has refused' : (error as Error).message;
     return { ...report, isSafe: false, reason, hasFailed: true };
   }
 }

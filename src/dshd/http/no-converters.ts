@@ -1,7 +1,7 @@
 /**
  * Replaces the JSON Schema converters of hono-openapi with a stub in the bundle
  * (rolldown.config.mjs). The converters import zod and other optional libraries, and only the
- * generator of docs/reference/openapi.json needs them.
+ * generator of docs/openapi.json needs them.
  */
 function unavailable(): never {
   throw new Error('the JSON Schema converters are not bundled');

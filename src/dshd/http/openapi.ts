@@ -1,6 +1,6 @@
 /**
  * Describes the HTTP routes for hono-openapi. test/unit/dshd/http/openapi.test.ts generates
- * docs/reference/openapi.json from these descriptions; the daemon does not serve the document.
+ * docs/openapi.json from these descriptions; the daemon does not serve the document.
  */
 import type { MiddlewareHandler } from 'hono';
 import { describeRoute, type GenerateSpecOptions, resolver } from 'hono-openapi';

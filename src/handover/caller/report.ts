@@ -15,7 +15,7 @@ import { type RemoteTask, remoteTaskSchema } from '../protocol.ts';
 import type { HandoverRecord } from './record-format.ts';
 import type { HandoverSession } from './session.ts';
 
-/** What dsh reads back of `job.json`. docs/reference/handover.md has all its fields. */
+/** What dsh reads back of `job.json`. docs/handover.md has all its fields. */
 export type JobReport = Infer<typeof reportSchema>;
 
 /** The name of the directory, which no result may take. */

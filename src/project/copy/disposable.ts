@@ -1,7 +1,7 @@
 /**
  * Lists the ignored files that need no decision, because they declare themselves disposable, or
  * because a command fails loudly without them. Keep it short: a wrong entry loses results silently.
- * docs/reference/projects.md has the same list.
+ * docs/projects.md has the same list.
  */
 import { existsSync } from 'node:fs';
 import { listAncestors } from '../files/names.ts';

@@ -75,7 +75,7 @@ describe('documented recipes', {
   });
 
   test('a CI runner runs the tests through dsh', async () => {
-    const { blocks } = readDocSection('docs/guide/integrations.md', 'CI runners');
+    const { blocks } = readDocSection('docs/integrations.md', 'CI runners');
     const script = blocks[0]!.replace('/tmp/', `${root}/`);
     await run(
       'ci',
@@ -89,7 +89,7 @@ describe('documented recipes', {
       const files = { 'a.wav': '', 'b c.wav': '' };
       await run(
         'files',
-        readDocSection('docs/guide/integrations.md', 'Process many files').blocks.join(''),
+        readDocSection('docs/integrations.md', 'Process many files').blocks.join(''),
         files,
       );
       expect(logged()).toEqual([
@@ -174,7 +174,7 @@ rule one:
     threads: 2
     shell: "echo {wildcards.n} >{output}"
 `;
-      const script = `${readDocSection('docs/guide/integrations.md', 'Snakemake').blocks.join('')}cat *.out\ndshctl jobs --finished\n`;
+      const script = `${readDocSection('docs/integrations.md', 'Snakemake').blocks.join('')}cat *.out\ndshctl jobs --finished\n`;
       const printed = await run('snakemake', script, { Snakefile: rules });
       expect(printed).toContain('0\n1\n');
       expect(printed.match(/ sh .*snakejob/g)).toHaveLength(2);
@@ -183,7 +183,7 @@ rule one:
 
   describe('coding agents', { tags: ['python3-pytest'] }, () => {
     test('the suggested commands run as written', async () => {
-      const commands = readDocSection('docs/guide/integrations.md', 'Coding agents').spans.filter(
+      const commands = readDocSection('docs/integrations.md', 'Coding agents').spans.filter(
         (span) => /^dsh -n ./.test(span),
       );
       const printed = await run('agents', `${commands.join('\n')}\n`, projects);
@@ -223,7 +223,7 @@ print(workers.remote_exec("channel.send(sum(range(10**6)))").receive_each())`,
 
   describe('Go', { tags: ['golang-go'] }, () => {
     test('compiles through dsh', async () => {
-      const [build] = readDocSection('docs/guide/integrations.md', 'Compiler prefixes').blocks;
+      const [build] = readDocSection('docs/builds.md', 'Compiler prefixes').blocks;
       const printed = await run('go', `rm *.c\n${build}dshctl jobs --finished\n`, projects);
       expect(jobs(printed)).toContain('/compile -o');
     });
@@ -232,7 +232,7 @@ print(workers.remote_exec("channel.send(sum(range(10**6)))").receive_each())`,
   for (const [requirement, tool, result, job] of distributedSuites) {
     describe(`distributing a test suite with ${tool}`, { tags: [requirement] }, () => {
       test('runs the tests through dsh', async () => {
-        const [block] = readDocSection('docs/guide/integrations.md', 'Test suites').blocks;
+        const [block] = readDocSection('docs/integrations.md', 'Test suites').blocks;
         const line = block!.split('\n').find((each) => each.startsWith(tool))!;
         // Debian's pytest has the xdist plugin, but another pytest in PATH may not. Sixteen workers
         // would be slow on a small host.
@@ -247,7 +247,7 @@ print(workers.remote_exec("channel.send(sum(range(10**6)))").receive_each())`,
   for (const [requirement, command, result] of suites) {
     describe(`offloading ${command}`, { tags: [requirement] }, () => {
       test('runs the whole suite as one job', async () => {
-        const { spans } = readDocSection('docs/guide/integrations.md', 'Test suites');
+        const { spans } = readDocSection('docs/integrations.md', 'Test suites');
         expect(spans).toContain(`dsh ${command}`);
         // Go rejects a directory that also contains C files.
         const script = `rm *.c\ndsh ${command}\ndshctl jobs --finished\n`;

@@ -18,7 +18,8 @@ describe('the handover guide', { tags: [...syncTags, 'nftables', 'tmux'] }, () =
     const reader = await openGuideReader(getHosts(), 'laptop');
     await reader.type('dshctl up --submit-only kepler');
 
-    await reader.follow('docs/guide/handover.md', {
+    await reader.follow('docs/handover.md', {
+      until: 'The results directory',
       before: { 'dshctl wait kepler:1': runSweep, 'dshctl fetch pod:1': restartContainer },
       failing: ['dsh --detach=kepler python3 combine.py', 'dshctl wait "$report"', 'dshctl clean'],
     });

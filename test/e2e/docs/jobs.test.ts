@@ -14,8 +14,8 @@ describe('the guide to jobs', { tags: [...scenarioLabTags, 'tmux'] }, () => {
   test('shows what its commands print', async () => {
     await check('dshctl up --submit-only');
     const reader = await openGuideReader(getHosts(), 'newton');
-    await reader.follow('docs/guide/jobs.md', {
-      failing: ['dshctl wait again'],
+    await reader.follow('docs/jobs.md', {
+      failing: ['dshctl wait again', 'dshctl rerun eval'],
       // The round in which the job is killed, and the process IDs in the table of jobs.
       varying: [/^round (?![1-3]:).*/g, /\d+(?= +(?:long|first)$)/g],
     });

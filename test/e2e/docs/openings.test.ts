@@ -30,7 +30,7 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
   const openCluster = (): Promise<GuideReader> =>
     openReader(`command -v dsh || ${INSTALL_DSH}`, 'dshctl up --submit-only kepler');
 
-  test('filesystem', async () => {
+  test('mount', async () => {
     const { type, follow } = await openCluster();
     await type('VIRTUAL_ENV_DISABLE_PROMPT=1');
 
@@ -45,7 +45,7 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
       await type('until [ -e /tmp/part.12000 ]; do sleep 0.5; done');
     }
 
-    await follow('docs/guide/filesystem.md', {
+    await follow('docs/mount.md', {
       before: { 'dsh ./task.sh': takeTemporaryName },
       failing: [
         'dsh -H kepler wc -l ~/.ssh/id_ed25519',
@@ -55,15 +55,10 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
     });
   });
 
-  test('consistency', async () => {
-    const { follow } = await openCluster();
-    await follow('docs/guide/consistency.md');
-  });
-
   test('localhost', { tags: ['curl'] }, async () => {
     const { type, follow } = await openCluster();
     await copyCurl();
-    await follow('docs/guide/localhost.md', {
+    await follow('docs/localhost.md', {
       before: {
         'dsh -H kepler --sh': () => type('until curl -s localhost:8000; do :; done'),
         'dsh -H kepler bash': () =>
@@ -88,23 +83,23 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
 
   test('builds', async () => {
     const { follow } = await openCluster();
-    await follow('docs/guide/builds.md');
+    await follow('docs/builds.md');
   });
 
   test('nodejs', async () => {
     const { follow } = await openCluster();
-    await follow('docs/guide/nodejs.md');
+    await follow('docs/nodejs.md');
   });
 
   test('integrations', async () => {
     const { follow } = await openCluster();
     // The commands start in any order.
-    await follow('docs/guide/integrations.md', { varying: [/\bf\d\b/g, /(?<=--seed )\d/g] });
+    await follow('docs/integrations.md', { varying: [/\bf\d\b/g, /(?<=--seed )\d/g] });
   });
 
   test('slurm', async () => {
     const { type, follow } = await openCluster();
-    await follow('docs/guide/slurm.md', {
+    await follow('docs/slurm.md', {
       before: { squeue: () => type('until squeue -h -t R | grep -q .; do sleep 0.2; done') },
       varying: [/\b\d:\d\d\b/g],
     });
@@ -116,7 +111,7 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
     await sudo('kepler', `cp ${shared}/kepler/* /usr/bin`);
     onTestFinished(() => sudo('kepler', 'rm /usr/bin/nvidia-smi'));
     const { follow } = await openCluster();
-    await follow('docs/guide/monitoring.md', {
+    await follow('docs/monitoring.md', {
       failing: ['dsh python3 combine.py'],
       varying: [...NODE_MEASUREMENTS, /\bf\d\b/g, /(?<= running ).*(?=pretrain)/g],
     });
@@ -127,7 +122,7 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
     const { type, follow } = await openCluster();
     await newton.setLink('vpn');
     onTestFinished(() => newton.setLink('none'));
-    await follow('docs/guide/slow-links.md', {
+    await follow('docs/slow-links.md', {
       before: {
         'dsh -H kepler tar': () =>
           type('mkdir src; touch src/{1..120}.c; tar cf sources.tar src; rm -r src'),
@@ -167,7 +162,7 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
     }
 
     const outages = [causeOutages()];
-    await follow('docs/guide/outages.md', {
+    await follow('docs/outages.md', {
       before: {
         async 'dsh --sync'() {
           await sudo('kepler', 'rm /dev/shm/go');

@@ -12,12 +12,13 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
 
   test('install', async () => {
     const { follow } = await openReader('cp /opt/dsh-cluster-*.tgz .');
-    await follow('docs/guide/install.md');
+    await follow('docs/install.md');
   });
 
-  test('ssh-hosts', async () => {
+  test('hosts', async () => {
     const { follow } = await openReader(INSTALL_DSH);
-    await follow('docs/guide/ssh-hosts.md', {
+    await follow('docs/hosts.md', {
+      until: "Use a provider's ssh port",
       failing: ['dsh -H kepler hostname', 'ssh kepler ls pi'],
     });
   });
@@ -27,7 +28,7 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
     // An agent repairs the cluster by itself, and the doctor's own agent may do so before `dshctl up`.
     await sudo('newton', "while pkill -KILL -u anna -f ' [-]-agent '; do sleep 0.1; done");
     await sudo('kepler', 'pkill -KILL -x dshd');
-    await follow('docs/guide/troubleshooting.md', {
+    await follow('docs/troubleshooting.md', {
       failing: ['dshctl doctor'],
       varying: [/(?<=^round-trip time ).*/g, /(?<=^kepler .*; dshd )(?:was started|is running)/g],
     });
@@ -41,7 +42,7 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
       await type('dshctl() { ssh -qt root@newton dshctl "$@"; }');
     }
 
-    await follow('docs/guide/cluster.md', {
+    await follow('docs/cluster.md', {
       before: { 'dshctl up anna@curie': becomeRoot, 'dshctl drain': () => type('unset -f dshctl') },
       failing: ['dshctl up anna@curie'],
       varying: [...NODE_MEASUREMENTS, /^(?:newton|kepler|curie)$/g],

@@ -52,12 +52,9 @@ function nodesOf(connections: string): string[] {
 
 /** Returns the documented command line for a tool that takes a list of hosts. */
 function lineFor(tool: string): string {
-  const [block] = readDocSection(
-    'docs/guide/integrations.md',
-    'Tools that take a host list',
-  ).blocks;
+  const [block] = readDocSection('docs/integrations.md', 'Tools that take a host list').blocks;
   const line = block!.split('\n').find((each) => each.includes(tool));
-  if (line === undefined) throw new Error(`docs/guide/integrations.md has no line for ${tool}`);
+  if (line === undefined) throw new Error(`docs/integrations.md has no line for ${tool}`);
   return line;
 }
 

@@ -8,10 +8,11 @@ describe('the guide to --sync', { tags: [...syncTags, 'tmux'] }, () => {
 
   test('shows what its commands print', async () => {
     const reader = await openGuideReader(getHosts(), 'laptop');
-    await reader.follow('docs/guide/sync.md', {
+    await reader.follow('docs/sync.md', {
       failing: [
         'dsh --sync -H pod python3 estimate.py',
         'dsh --sync -H pod python3 estimate.py --rounds 2 >results/1.txt',
+        "dsh --sync -H pod --sh 'echo dist >.gitignore'",
       ],
     });
   });

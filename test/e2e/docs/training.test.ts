@@ -25,7 +25,7 @@ describe('the training guide', {
     const { type, follow } = await openGuideReader(getHosts(), 'laptop');
     await type(`export CONDA_PREFIX=${ENVIRONMENT} PATH=${ENVIRONMENT}/bin:$PATH`);
 
-    await follow('docs/guide/training.md', {
+    await follow('docs/training.md', {
       varying: VARYING,
       before: {
         // Generating the data again would hide that it has not arrived.

@@ -193,10 +193,7 @@ describe('mistakes', { tags: bareHostsTags }, () => {
     });
 
     test('can set up such a cluster as the guide says', async () => {
-      const [create, start] = readDocSection(
-        'docs/guide/cluster.md',
-        'Set up a cluster manually',
-      ).blocks;
+      const [create, start] = readDocSection('docs/cluster.md', 'Set up a cluster manually').blocks;
       await sudo('h1', `${create!.replace('newton kepler curie', 'h1')}\n${start}`);
       await hosts.waitForNodes('h1');
     });

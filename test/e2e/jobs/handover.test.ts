@@ -52,7 +52,7 @@ describe('dsh --detach=NODE', {
   });
 
   test("runs the user's own Node.js with the guide's recipe", async () => {
-    const [, recipe] = readDocSection('docs/guide/nodejs.md', 'Hand a job over').blocks;
+    const [, recipe] = readDocSection('docs/nodejs.md', 'Hand a job over').blocks;
     const script = `mkdir -p node_modules/.bin; echo node_modules >.gitignore
       echo 'console.log(process.execPath)' >train.js; PATH=$PATH:~/.local/lib/dsh/dist/$(uname -m)
       job=$(${recipe!.replace('kepler', 'h2')}); dshctl logs -f $job`;

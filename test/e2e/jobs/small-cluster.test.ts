@@ -78,7 +78,7 @@ describe('two idle nodes with two CPUs each', { tags: [...batchTags, 'make'] }, 
     expect(findPeak(log)).toBeLessThanOrEqual(4);
   });
 
-  const [manyFiles] = readDocSection('docs/guide/integrations.md', 'Process many files').blocks;
+  const [manyFiles] = readDocSection('docs/integrations.md', 'Process many files').blocks;
   test.for([
     ['resource requests', 20, 'seq 20 | xargs -P16 -I{} dsh --mem 4G --cpus 2 Rscript fit.R {};'],
     ['xargs and parallel', 40, manyFiles!],

@@ -9,7 +9,7 @@ import { readDocSection } from '../../fixtures/doc-section.ts';
 import { createTemporaryDirectory } from '../../fixtures/temporary-directory.ts';
 
 const [ninja, cmake, meson, cargo] = readDocSection(
-  'docs/guide/builds.md',
+  'docs/builds.md',
   'ninja, CMake, Meson and Cargo',
 ).blocks[0]!.split('\n');
 const cmakeProject = `printf 'cmake_minimum_required(VERSION 3.13)\\nproject(p C)\\nadd_executable(program %s)' "$(echo *.c)" >CMakeLists.txt`;

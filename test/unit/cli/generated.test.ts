@@ -15,11 +15,10 @@ import {
   formatOptionTable,
 } from '../../../tools/generate/c-headers.ts';
 import { updateManual } from '../../../tools/generate/manual.ts';
-import { formatReference } from '../../../tools/generate/reference.ts';
 import { formatCompletion } from '../../../src/cli/completion/script.ts';
 import { commandFields } from '../../../src/core/wire/command.ts';
 import { jobResponseFields } from '../../../src/core/wire/job-frames.ts';
-import { dsh, dshClassic, dshctl, dshd, dshexec, programs } from './programs.ts';
+import { dsh, dshClassic, dshctl, dshd, dshexec } from './programs.ts';
 
 const generators: Readonly<Record<string, (current: string) => string>> = {
   'native/client/options/option-table.generated.h': () => formatOptionTable(dsh),
@@ -38,7 +37,6 @@ const generators: Readonly<Record<string, (current: string) => string>> = {
   'man/dshd.8': (page) => updateManual(page, dshd),
   'man/dsh-classic.1': (page) => updateManual(page, dshClassic),
   'man/dshexec.1': (page) => updateManual(page, dshexec),
-  'docs/reference/cli.md': () => formatReference(programs),
   'packaging/completion/bash': () => formatCompletion('bash', dshctl.definition),
   'packaging/completion/zsh': () => formatCompletion('zsh', dshctl.definition),
   'packaging/completion/fish': () => formatCompletion('fish', dshctl.definition),

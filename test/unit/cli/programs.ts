@@ -17,5 +17,5 @@ export const dshClassic = describeCommand(createDshClassic());
 /** The definition of dshexec, which ssh starts on a remote node. */
 export const dshexec = describeCommand(createDshexec());
 
-/** All programs, in the order of the CLI reference. */
+/** All programs. */
 export const programs = [dsh, dshctl, dshd, dshClassic, dshexec];

@@ -48,8 +48,8 @@ function readTableRows(path: string, heading: string): readonly (readonly string
 describe('dsh(1)', () => {
   const statuses = readManualList('dsh.1', 'EXIT STATUS').map(({ tag, text }) => [tag, text]);
 
-  it('lists the same exit statuses as docs/reference/exit-status.md', () => {
-    const rows = readTableRows('docs/reference/exit-status.md', 'dsh');
+  it('lists the same exit statuses as docs/commands.md', () => {
+    const rows = readTableRows('docs/commands.md', 'Exit status');
     const plain = rows.map(([status, meaning]) => [status, meaning!.replaceAll('`', '')]);
     expect(plain).toEqual(statuses);
   });

@@ -8,14 +8,22 @@ import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 const readPage = (path: string): string => readFileSync(`${projectDirectory}/${path}`, 'utf8');
 
 test('CI has tests for every guarantee', () => {
-  const [section] = /^## Guarantees.*?^## /ms.exec(readPage('docs/guide/consistency.md'))!;
+  const [section] = /^## Guarantees.*?^## /ms.exec(readPage('docs/mount.md'))!;
   const withoutLinks = section.replaceAll(/\[(.*?)\]\(.*?\)/g, '$1');
   expect(Object.keys(guarantees)).toEqual(withoutLinks.match(/(?<=^- \*\*)[^*]+/gm));
 });
 
-test('CI has tests for every guide', () => {
-  const covered = [...Object.keys(guides), 'consistency'].map((name) => `${name}.md`);
-  expect(new Set(covered)).toEqual(new Set(readdirSync(`${projectDirectory}/docs/guide`)));
+const chapters = readdirSync(`${projectDirectory}/docs`).filter((name) => name.endsWith('.md'));
+
+test('CI has tests for every chapter that has an example', () => {
+  const others = ['benchmarks', 'comparison', 'glossary', 'risks'];
+  const covered = [...Object.keys(guides), ...others].map((name) => `${name}.md`);
+  expect(new Set(covered)).toEqual(new Set(chapters));
+});
+
+test("the README's table lists every chapter", () => {
+  const [table] = /^## Manual.*?^## /ms.exec(readPage('README.md'))!;
+  expect(chapters.filter((name) => !table.includes(`(docs/${name})`))).toEqual([]);
 });
 
 test('CONTRIBUTING.md says when to run each area', () => {

@@ -2,7 +2,7 @@
 import { COMPLETE_WORK, OUTAGES, SCENARIOS, SOCKETS } from './groups.mjs';
 
 /**
- * The guarantees of `docs/guide/consistency.md`, by their bold text.
+ * The guarantees of `docs/mount.md`, by their bold text.
  * @type {import('./groups.mjs').TestGroups}
  */
 export const guarantees = {

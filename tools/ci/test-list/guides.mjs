@@ -1,8 +1,8 @@
-/** The tests that CI requires for the guides. */
+/** The tests that CI requires for the chapters of the manual. */
 import { ALL, COMPLETE_WORK, OUTAGES, SCENARIOS, SOCKETS } from './groups.mjs';
 
 /**
- * The main example of each other page in `docs/guide`.
+ * The main example of each chapter in `docs` that has one.
  * @type {import('./groups.mjs').TestGroups}
  */
 export const guides = {
@@ -19,10 +19,17 @@ export const guides = {
   },
   cluster: {
     'e2e/docs/readme': ['gets a working cluster'],
-    'e2e/docs/tutorial': ['can follow the tutorial'],
     'e2e/dsh/unequal-nodes': ['runs on the best node'],
   },
-  filesystem: {
+  commands: {
+    'e2e/jobs/service': [
+      'dshctl kill, detached leaves a job its workers',
+      "reaches the children of 'dsh -H h2 COMMAND'",
+      "a job's log says when its leftover",
+      'h2: --timeout holds while dsh waits',
+    ],
+  },
+  mount: {
     'e2e/filesystem/root-filesystem': ['a command run by anna'],
     [SCENARIOS]: [
       'beyond the watch budget',
@@ -81,10 +88,6 @@ export const guides = {
     'e2e/docs/readme': ['runs the examples'],
     'e2e/jobs/detached': ['returns immediately', 'runs each task of an --array once', '--after'],
     'e2e/jobs/service': [
-      'dshctl kill, detached leaves a job its workers',
-      "reaches the children of 'dsh -H h2 COMMAND'",
-      "a job's log says when its leftover",
-      'h2: --timeout holds while dsh waits',
       "a caller with Debian's layout",
       'reports a GPU that only jobs see',
       '> sweeps >',
@@ -92,12 +95,16 @@ export const guides = {
     ],
     [COMPLETE_WORK]: ['a failure counts once for the shell'],
     'e2e/jobs/gpu-lab': [
-      "a colleague's GPU is hidden",
-      'from the moment of its reservation',
-      'gets a notice',
       'logs shows the latest job',
       'an ambiguous name',
       'every ID that is printed',
+    ],
+  },
+  gpus: {
+    'e2e/jobs/gpu-lab': [
+      "a colleague's GPU is hidden",
+      'from the moment of its reservation',
+      'gets a notice',
       'how busy its GPU is',
     ],
     'e2e/dsh/gpus': ['assigns each GPU to one job at a time', 'shares one GPU between jobs'],
@@ -112,11 +119,13 @@ export const guides = {
   },
   monitoring: {
     'e2e/dshctl/top': ['shows nodes and jobs'],
-    'e2e/web/gpus': ['leads with the GPUs'],
+    'e2e/web/gpus': ['leads with the GPUs', 'shows nothing as current'],
     'e2e/web/page': ['shows a job starting', 'renders command lines as text'],
   },
   nodejs: {
     [SCENARIOS]: ['sees edits, renaming saves and new files'],
+  },
+  api: {
     'e2e/api/api': ['run, remotely'],
   },
   outages: {
@@ -124,11 +133,23 @@ export const guides = {
     'e2e/sync/overnight': ['a detached job finishes'],
     'native/runner/job/spooling': ALL,
   },
-  // Installing conda, Jupyter and TensorBoard would exceed the budget, so `e2e/docs/recipes` runs only
-  // in `test:all`.
-  recipes: {
+  // Installing conda, Jupyter and TensorBoard would exceed the budget, so `e2e/docs/job-tools` runs
+  // only in `test:all`.
+  'job-tools': {
     'e2e/localhost/applications': ['Jupyter runs a cell'],
     'e2e/install/first-use': ['accepts every form of destination'],
+  },
+  projects: {
+    'e2e/sync/rules': ALL,
+    'unit/sync/scenarios/decisions': ALL,
+    'unit/sync/scenarios/identity': ALL,
+    'unit/sync/scenarios/includes': ALL,
+  },
+  'disk-space': {
+    'unit/sync/scenarios/clean': ALL,
+  },
+  tutorial: {
+    'e2e/docs/tutorial': ['can follow the tutorial'],
   },
   'slow-links': {
     [SCENARIOS]: [
@@ -148,7 +169,7 @@ export const guides = {
     'e2e/jobs/small-cluster': ['a sweep with sbatch'],
     'e2e/slurm/allocation': ['dshctl up uses the allocated nodes'],
   },
-  'ssh-hosts': {
+  hosts: {
     'e2e/install/first-use': [
       'sends at most 3 MB',
       'accepts every form of destination',
@@ -158,7 +179,6 @@ export const guides = {
   sync: {
     'e2e/docs/sync': ALL,
     'e2e/install/uutils': ['builds each edit'],
-    'e2e/sync/rules': ALL,
     'e2e/sync/projects': ['stays on the node of its build', 'a detached job'],
     'e2e/sync/traffic': ALL,
     'e2e/sync/transfers': ['renames it', 'on a second one', 'is too large for one'],
@@ -168,11 +188,7 @@ export const guides = {
     'unit/sync/ignore-rules': ALL,
     'unit/sync/listing-cache': ALL,
     'unit/sync/local-run': ['as after local runs'],
-    'unit/sync/scenarios/clean': ALL,
     'unit/sync/scenarios/conflicts': ALL,
-    'unit/sync/scenarios/decisions': ALL,
-    'unit/sync/scenarios/identity': ALL,
-    'unit/sync/scenarios/includes': ALL,
     'unit/sync/scenarios/problems': ALL,
     'unit/sync/scenarios/projects': ALL,
     'unit/sync/scenarios/removals': ALL,

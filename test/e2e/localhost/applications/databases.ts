@@ -77,9 +77,7 @@ export function defineDatabaseTests(lab: ApplicationLab): void {
   });
 
   const workers = NODES.map((node) => `--tx 'popen//python=dsh -H ${node} python3'`).join(' ');
-  const [documented] = readDocSection('docs/guide/integrations.md', 'Test suites').blocks[0]!.split(
-    '\n',
-  );
+  const [documented] = readDocSection('docs/integrations.md', 'Test suites').blocks[0]!.split('\n');
   test.for([
     ['on three nodes', `pytest -d ${workers}`, /^curie.host hubble.host kepler.host$/],
     ['on one node', 'dsh -H kepler pytest -n 3', /^kepler.host$/],

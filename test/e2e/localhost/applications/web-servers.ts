@@ -66,7 +66,7 @@ export function defineWebServerTests(lab: ApplicationLab): void {
     await lab.run(`mkdir node_modules; ln -s ${modules}/.bin node_modules`);
     await lab.write('index.html', '<body><script type="module" src="main.ts"></script></body>');
     await lab.write('main.ts', "document.body.append('first version' as string);");
-    await lab.start(readRecipes('File watchers')[0]!);
+    await lab.start(readRecipes('mount', 'File watchers')[0]!);
     const page = await lab.openInBrowser(await lab.waitForOutput(/http:\/\/localhost:\d+\//));
     await page.getByText('first version').waitFor();
     expect(await lab.run('dshctl jobs')).toMatch(/ running .* (curie|hubble|kepler) .*vite/);

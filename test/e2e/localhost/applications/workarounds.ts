@@ -12,7 +12,7 @@ import { readDocSection } from '../../../fixtures/doc-section.ts';
 export function defineWorkaroundTests(lab: ApplicationLab): void {
   test('a local watcher restarts a remote server on the same port', async () => {
     await lab.write('server.js', server);
-    await lab.start(readRecipes('File watchers')[1]!);
+    await lab.start(readRecipes('mount', 'File watchers')[1]!);
     const request = 'cat </dev/tcp/127.0.0.1/3000';
     await lab.waitForOutput(/first/);
     expect(await lab.run(request)).toMatch(/^first (curie|hubble|kepler)$/);
@@ -61,16 +61,14 @@ export function defineWorkaroundTests(lab: ApplicationLab): void {
     await lab.write('b/build.gradle', gradleTask('println "on " + "hostname".execute().text'));
     await lab.start(`${activate}; cd a; gradle build`);
     await lab.waitForOutput(/^started/m);
-    const output = await lab.run(`${activate}; cd b; ${readRecipes('Gradle')[0]}`);
+    const output = await lab.run(`${activate}; cd b; ${readRecipes('builds', 'Gradle')[0]}`);
     expect(output).toMatch(/^on (curie|hubble|kepler)$/m);
   });
 }
 
-/** Returns the code blocks of one section of the page on limitations. */
-export function readRecipes(heading: string): readonly string[] {
-  return readDocSection('docs/reference/limitations.md', heading).blocks.map((block) =>
-    block.trim(),
-  );
+/** Returns the code blocks of one section of the manual. */
+export function readRecipes(page: string, heading: string): readonly string[] {
+  return readDocSection(`docs/${page}.md`, heading).blocks.map((block) => block.trim());
 }
 
 const server = `const text = 'first ' + require('os').hostname();

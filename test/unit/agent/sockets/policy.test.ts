@@ -1,4 +1,4 @@
-/** Tests `--localhost` and the defaults that docs/guide/localhost.md describes. */
+/** Tests `--localhost` and the defaults that docs/localhost.md describes. */
 import { expect, test } from 'vitest';
 import { parseLocalhost } from '../../../../src/agent/localhost-option.ts';
 import { mayConnectToPath, mayConnectToPort } from '../../../../src/agent/sockets/policy.ts';

@@ -7,9 +7,9 @@ import type { NodeFacts } from '../../../../src/dshctl/doctor/facts.ts';
 import { diagnoseSshFailure } from '../../../../src/dshctl/doctor/ssh-failure.ts';
 import { fakeNodeStatus } from '../../../fixtures/fake-reports.ts';
 
-it('docs/reference/dshctl.md lists all checks in order', () => {
+it('docs/troubleshooting.md lists all checks in order', () => {
   const page = readFileSync(
-    new URL('../../../../docs/reference/dshctl.md', import.meta.url),
+    new URL('../../../../docs/troubleshooting.md', import.meta.url),
     'utf8',
   );
   const section = page.split(/^## /m).find((each) => each.startsWith("The doctor's checks"))!;
