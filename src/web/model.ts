@@ -36,7 +36,7 @@ export function toStaleModel({ self, nodes, jobs }: Model, staleSeconds: number)
   const reason = `as of ${formatSeconds(staleSeconds)} ago`;
   return {
     self,
-    nodes: nodes.map(({ gpus, ...node }) => ({ ...node, ...unknown })),
+    nodes: nodes.map(({ gpus: _gpus, ...node }) => ({ ...node, ...unknown })),
     jobs: jobs.map((job) =>
       isFinished(job) ? job : { ...job, reason, gpuUtilization: undefined },
     ),
