@@ -1,4 +1,4 @@
-/** The tests that CI requires for the consistency model. */
+/** The tests that CI requires for the mount's guarantees. */
 import { COMPLETE_WORK, OUTAGES, SCENARIOS, SOCKETS } from './groups.mjs';
 
 /**
