@@ -64,6 +64,20 @@ export function listWithheld(environment: readonly string[]): string[] {
   return [...new Set(environment.filter((entry) => filter(entry) !== entry).map(getName))].sort();
 }
 
+/** Matches a literal assignment in a shell script, an INI file or a JSON object. */
+const ASSIGNMENT = /\b([A-Za-z_][\w-]*)(?: ?= ?|": ?)["']?([^\s"'$`(){}]+)(?=["'\s]|$)/g;
+
+/** Returns the names of the credentials that a file of settings assigns, except those to send anyway. */
+export function listStoredCredentials(text: string, environment: readonly string[]): string[] {
+  const filter = createCredentialFilter(environment);
+  const withheld = text.matchAll(ASSIGNMENT).filter(([, name = '', value]) => {
+    // A script's own variables, such as `key`, are in lowercase, so only their values count.
+    const isCandidate = name === name.toUpperCase() || isSecret(`VALUE=${value}`);
+    return isCandidate && filter(`${name}=${value}`) !== `${name}=${value}`;
+  });
+  return [...new Set(withheld.map(([, name]) => name!))];
+}
+
 /** Returns whether the name or the value of a `NAME=value` entry looks like a credential. */
 function isSecret(entry: string): boolean {
   const value = getValue(entry);

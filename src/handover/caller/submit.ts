@@ -36,6 +36,7 @@ import { checkNodeDirectories } from './references.ts';
 import { type HandoverSession, type SessionTarget, withSession } from './session.ts';
 import { findUntrustedIdentity, resolveTarget, restrictLaunch, type Target } from './target.ts';
 import { VirtualenvError } from './upload.ts';
+import { checkStoredCredentials } from './stored-credentials.ts';
 import { addInactiveVirtualenvs } from './virtualenvs.ts';
 
 /** The inputs that stay the same if a submission is repeated. */
@@ -145,8 +146,12 @@ async function submit(
     throw new Error(`${mismatch}, so the active environment cannot run there; deactivate it`);
   }
 
-  const complete = (snapshot: Snapshot): Promise<Snapshot> =>
-    addInactiveVirtualenvs(session, request, snapshot, skipReason ?? mismatch);
+  async function complete(snapshot: Snapshot): Promise<Snapshot> {
+    const whole = await addInactiveVirtualenvs(session, request, snapshot, skipReason ?? mismatch);
+    if (untrustedIdentity !== undefined) checkStoredCredentials(whole, node);
+    return whole;
+  }
+
   const minimumId = findUnusedJobNumber(node);
   const submission = { ...(await toSubmission(request, launch, dependency)), minimumId };
   const firstId = await findChain(session, submission);

@@ -37,6 +37,7 @@ import {
   uploadEnvironments,
   uploadRepository,
 } from './upload.ts';
+import { checkStoredCredentials } from './stored-credentials.ts';
 import { addInactiveVirtualenvs } from './virtualenvs.ts';
 
 /** An update that has passed all checks. */
@@ -104,7 +105,8 @@ async function prepareUpdate(
   const membership = await findMembership(record);
   // A standalone host's destination may lead to another machine by now.
   const target = { membership, session: { ...record, identity: undefined } };
-  const { filter } = rememberIncludes(project, [], await findUntrustedIdentity(target));
+  const untrustedIdentity = await findUntrustedIdentity(target);
+  const { filter } = rememberIncludes(project, [], untrustedIdentity);
   const request: SnapshotRequest = {
     command: encodeFields(commandFields, {}),
     allowedPaths: record.allowedPaths,
@@ -115,6 +117,7 @@ async function prepareUpdate(
   const required = await planSnapshot(request, filter);
   const snapshot = await addInactiveVirtualenvs(session, request, required, undefined);
   checkEnvironments(record, snapshot);
+  if (untrustedIdentity !== undefined) checkStoredCredentials(snapshot, session.node);
   const locate = await queryLocations(
     session,
     request,

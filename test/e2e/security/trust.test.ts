@@ -178,6 +178,18 @@ describe('trust', { tags: bareHostsTags }, () => {
       ]);
     });
 
+    test('is refused if the files of its environment hold a credential', async () => {
+      const activate = `export CONDA_PREFIX=~/env; mkdir -p ~/env/conda-meta
+        echo '{"env_vars": {"WANDB_API_KEY": "DUMMY-key", "LR": "0.1"}}' >~/env/conda-meta/state`;
+      expect(await run(`${activate}; dsh -q --detach=vm true`)).toMatchObject({
+        status: 125,
+        stderr: expect.stringContaining('/env/conda-meta/state would give it WANDB_API_KEY;'),
+      });
+      expect(await sudo('h3', SEARCH)).toBe('');
+      const sent = `${activate}; DSH_SEND_ENV=WANDB_API_KEY dsh -q --detach=vm true`;
+      expect(await check(sent)).toBe('vm:1');
+    });
+
     test('leaves the host outside the cluster, and uninstall removes all but the logs', async () => {
       await check('dshctl up h2');
       const key = await check('tail -c 30 ~/.config/dsh/key');

@@ -2,7 +2,11 @@
 import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createCredentialFilter, listWithheld } from '../../../src/core/credentials.ts';
+import {
+  createCredentialFilter,
+  listWithheld,
+  listStoredCredentials,
+} from '../../../src/core/credentials.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 
 const publicNames = readFileSync(`${projectDirectory}/test/fixtures/secret-variables.txt`, 'utf8')
@@ -128,4 +132,16 @@ test.each([
 ])('DSH_SEND_ENV=%j leaves %j withheld', (list, expected) => {
   const environment = ['B_TOKEN=x', 'A_TOKEN=x', 'B_KEY=x', `DSH_SEND_ENV=${list}`];
   expect(listWithheld(environment)).toEqual(expected);
+});
+
+test.each([
+  ['export HF_TOKEN=abcd\nexport LR=0.1', ['HF_TOKEN']],
+  ["WANDB_API_KEY='a-b'; export WANDB_API_KEY", ['WANDB_API_KEY']],
+  ['{"env_vars":{"DB_PASSWORD":"x y","SEED":"1"}}', ['DB_PASSWORD']],
+  ['[global]\nindex-url = https://ann:pw@example.com/simple\n', ['index-url']],
+  ['export HF_TOKEN="$(cat ~/token)" API_KEY=$OTHER_KEY', []],
+  ['# key=value\nlocal token=next', []],
+  ['export SENT_TOKEN=abcd', []],
+])('the credentials that %j stores are %j', (text, names) => {
+  expect(listStoredCredentials(text, ['DSH_SEND_ENV=SENT_*'])).toEqual(names);
 });
