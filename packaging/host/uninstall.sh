@@ -60,6 +60,7 @@ remove_empty_storage() {
     rmdir "$1/dsh-$kind"/* "$1/dsh-$kind" 2>/dev/null
     [ ! -d "$1/dsh-$kind" ] || summary="$summary; kept the $kind in $1/dsh-$kind"
   done
+  [ ! -d "$1/dsh-job-stores" ] || summary="$summary; kept the job logs in $1/dsh-job-stores"
 }
 
 # Removes a store that has no snapshot. Otherwise adds it to $keeps_jobs.

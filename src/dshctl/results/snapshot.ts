@@ -137,17 +137,24 @@ function describeMissingFiles(
   const { base } = loadBase(path, results?.base, entries);
   const { changes, removals } = findRemoteChanges(base, entries);
   // A link holds no data.
+  const fetchable = changes.filter((each) => !isNeverFetched(each));
   const change =
-    changes.find(({ kind }) => kind === 'file' || kind === 'other') ??
-    changes.find(({ kind }) => kind === 'directory');
+    fetchable.find(({ kind }) => kind === 'file') ??
+    fetchable.find(({ kind }) => kind === 'directory');
   const missing = change?.name ?? (removals[0] && `the removal of ${removals[0]}`);
   if (missing) {
     return `job ${id} has results without a local copy, such as ${missing}; run dshctl fetch ${id}`;
   }
+  const skipped = changes.find(isNeverFetched);
+  if (skipped) return `job ${id} has made ${skipped.name}, which cannot be fetched`;
 
   const files = new Set(entries.filter(({ kind }) => kind === 'file').map(({ name }) => name));
   const edited = [...base.common].find(
     ([name, { digest }]) => files.has(name) && readLocalDigest(path, name) !== digest,
   );
   return edited && `${path}/${edited[0]} has changed since it was fetched from ${id}`;
+}
+
+function isNeverFetched({ kind, name }: Entry): boolean {
+  return kind === 'other' || name.split('/').includes('.git');
 }

@@ -84,10 +84,17 @@ async function inspectStorage(location: Location): Promise<Inspection> {
     throw new Error(`cannot inspect ${name}: ${cause.message}`, { cause });
   });
   const [, kibibytes = 0, seconds = 0] = /^dsh-usage (\d+) (\d+)/m.exec(output) ?? [];
-  const obstacle = isWorkspace(directory)
-    ? await findWorkspaceObstacle(await openFilteredLogin(host, shell), directory, source)
-    : `only the node has the files of ${source}`;
-  return { bytes: Number(kibibytes) * 1024, usedMs: Number(seconds) * 1000, obstacle };
+  const usage = { bytes: Number(kibibytes) * 1024, usedMs: Number(seconds) * 1000 };
+  if (!isWorkspace(directory))
+    return { ...usage, obstacle: `only the node has the files of ${source}` };
+  const obstacle = await findWorkspaceObstacle(
+    await openFilteredLogin(host, shell),
+    directory,
+    source,
+  );
+  // The advice only works in that project.
+  const project = source === undefined ? '' : ` (the project is ${describeProject(source)})`;
+  return { ...usage, obstacle: obstacle && obstacle + project };
 }
 
 /** Deletes a storage. Throws if it is in use or does not exist, or like `removeWorkspace`. */

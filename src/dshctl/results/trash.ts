@@ -2,20 +2,28 @@
 import { lstatSync } from 'node:fs';
 import { listIfExists } from '../../os/read-files.ts';
 import { walkTree } from '../../project/files/listing.ts';
-import { locateTrashes } from '../../sync/state/state-paths.ts';
+import { locateConflicts, locateTrashes } from '../../sync/state/state-paths.ts';
 import type { Inspection, StoredItem } from './stored-item.ts';
 
-/** Returns the trashes of `dsh --sync`, which dsh never deletes. */
+/** Returns the trashes and the conflicts' results of `dsh --sync`, which dsh never deletes. */
 export function listProjectTrashes(): StoredItem[] {
-  return listIfExists(locateTrashes()).map((name) => {
-    const path = `${locateTrashes()}/${name}`;
-    return {
-      kind: 'trash',
-      name: path,
-      inspect: () => inspectTrash(path, 'delete it yourself'),
-      remove: () => ({ isDeleted: false, lines: [`kept the trash ${path}; delete it yourself`] }),
-    };
-  });
+  const trashes = listIfExists(locateTrashes()).map((name) => `${locateTrashes()}/${name}`);
+  const conflicts = listIfExists(locateConflicts())
+    .map((name) => `${locateConflicts()}/${name}`)
+    .filter((path) => lstatSync(path).isDirectory());
+  return [
+    ...trashes.map((path) => openTrash(path, 'the trash')),
+    ...conflicts.map((path) => openTrash(path, 'the conflict')),
+  ];
+}
+
+function openTrash(path: string, title: string): StoredItem {
+  return {
+    kind: 'trash',
+    name: path,
+    inspect: () => inspectTrash(path, 'delete it yourself'),
+    remove: () => ({ isDeleted: false, lines: [`kept ${title} ${path}; delete it yourself`] }),
+  };
 }
 
 /** Measures a trash. `advice` says how to delete it. */
