@@ -228,7 +228,7 @@ describe('trust', { tags: bareHostsTags }, () => {
       await check('dshctl up h2; job=$(dsh --detach=h2 true); dshctl wait $job; dshctl clean $job');
       const search = `grep -rlas 'DUMM[Y]' /var/tmp/dsh-1000/jobs || :`;
       expect([await sudo('h1', search), await sudo('h2', search)]).toEqual(['', '']);
-      expect((await run('dshctl rerun h2:1')).stderr).toContain('it has been cleaned');
+      expect((await run('dshctl rerun h2:1')).stderr).toContain('its environment has been cleaned');
     });
   });
 });
