@@ -13,7 +13,7 @@ export async function benchLargeFiles(context: BenchContext): Promise<readonly R
   const lab = await startWorkloadLab(context, { hosts: 2, isBare: true });
   for (const { name } of lab.lab.hosts) await lab.run('echo Compression no >>~/.ssh/config', name);
   await prepareAlternatives(lab);
-  await lab.run('mkdir data; dsh -H h2 true');
+  await lab.run('mkdir data; dshctl trust h2; dsh -H h2 true');
 
   async function timeSeconds(script: string, host?: string): Promise<number> {
     const startMs = performance.now();
