@@ -36,8 +36,8 @@ static void remove_entry(int parent, const char *name, dev_t device)
 	    !S_ISDIR(status.st_mode) || status.st_dev != device)
 		return;
 	/* Tools such as Go leave read-only directories. */
-	if ((status.st_mode & S_IRWXU) != S_IRWXU)
-		fchmodat(parent, name, S_IRWXU, 0);
+	if ((status.st_mode & S_IRWXU) != S_IRWXU && fchmodat(parent, name, S_IRWXU, 0) < 0)
+		return;
 	DIR *directory = fdopendir(openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
 	if (directory == NULL)
 		return;
