@@ -60,8 +60,6 @@ enum {
 #define TARGET_NODE_VARIABLE "DSH_TARGET_NODE"
 #define TUNNEL_SUFFIX ".ssh"
 #define OBSTACLE_SEPARATOR " obstacle="
-#define LEFTOVERS_MESSAGE "terminating the processes that the command has left running"
-#define LEFTOVERS_ADVICE "to let them finish, end the script with wait"
 #define JOB_SIGNAL_KEY "signal"
 #define JOB_RESET_KEY "reset"
 

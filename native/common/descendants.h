@@ -15,6 +15,11 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+/* What dsh says when it terminates the processes that have outlived their command. */
+#define LEFTOVERS_MESSAGE "terminating the processes that the command has left running"
+/* The remedy that follows that message, unless a signal has killed the command. */
+#define LEFTOVERS_ADVICE "to let them finish, end the script with wait"
+
 /* Fields of /proc/PID/stat, numbered as in proc(5). */
 enum {
 	STAT_PARENT = 4,

@@ -42,8 +42,3 @@ export const failureReasons = {
 } as const;
 /** Why a command did not start. */
 export type FailureReason = keyof typeof failureReasons;
-
-/** What dsh says when it terminates the processes that have outlived their command. */
-export const LEFTOVERS_MESSAGE = 'terminating the processes that the command has left running';
-/** The remedy that follows that message, unless a signal has killed the command. */
-export const LEFTOVERS_ADVICE = 'to let them finish, end the script with wait';

@@ -9,7 +9,7 @@ import { GPUS_MAX } from '../../src/core/wire/gpu-list.ts';
 import { TUNNEL_SUFFIX } from '../../src/core/wire/tunnel.ts';
 import { driverDirectories, driverPrefixes } from '../../src/core/gpu-driver-files.ts';
 import * as names from '../../src/core/names.ts';
-import { exitStatuses, LEFTOVERS_ADVICE, LEFTOVERS_MESSAGE } from '../../src/core/outcome.ts';
+import { exitStatuses } from '../../src/core/outcome.ts';
 import { sessionVariables } from '../../src/core/session-variables.ts';
 import { programDirectories, systemDirectories } from '../../src/core/system-directories.ts';
 import {
@@ -41,8 +41,6 @@ export function formatConstants(): string {
       ...names,
       TUNNEL_SUFFIX,
       OBSTACLE_SEPARATOR,
-      LEFTOVERS_MESSAGE,
-      LEFTOVERS_ADVICE,
       JOB_SIGNAL_KEY: SIGNAL_KEY,
       JOB_RESET_KEY: RESET_KEY,
     }),

@@ -85,8 +85,9 @@ async function inspectStorage(location: Location): Promise<Inspection> {
   });
   const [, kibibytes = 0, seconds = 0] = /^dsh-usage (\d+) (\d+)/m.exec(output) ?? [];
   const usage = { bytes: Number(kibibytes) * 1024, usedMs: Number(seconds) * 1000 };
-  if (!isWorkspace(directory))
+  if (!isWorkspace(directory)) {
     return { ...usage, obstacle: `only the node has the files of ${source}` };
+  }
   const obstacle = await findWorkspaceObstacle(
     await openFilteredLogin(host, shell),
     directory,
