@@ -24,7 +24,7 @@ test('the stack of a bug goes to the log, and only its message to the user', asy
 
   expect(outcome).toMatchObject({ message: "Cannot read properties of null (reading 'umask')" });
   expect(reports).toEqual([]);
-  expect(stacks.join()).toMatch(/sync process: TypeError: .*\n.* at .*sync\.cjs/);
+  expect(stacks.join()).toMatch(/sync process: TypeError: .*\n.* at .*\.cjs:\d+/);
 });
 
 test("one process serves commands with different variables, and obeys each one's", async () => {

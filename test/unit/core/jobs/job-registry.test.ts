@@ -152,15 +152,15 @@ describe('client-supplied job details', () => {
     const command = `a\n\u001b[31m\u202eb\u{1f600}\ud800${'x'.repeat(999)}`;
     expect(placeWith({ user: `u${'v'.repeat(99)}`, command, clientPid: 5 })).toMatchObject({
       label: {
-        user: `u${'v'.repeat(31)}`,
-        command: `a??[31m?b\u{1f600}?${'x'.repeat(120 - 12)}`,
+        user: `u${'v'.repeat(30)}…`,
+        command: `a??[31m?b\u{1f600}?${'x'.repeat(120 - 13)}…`,
         clientPid: 5,
       },
     });
     expect(read({ op: 'finished', job: 1, outcome: `1\n${'x'.repeat(99)}` })).toEqual({
       op: 'finished',
       job: 1,
-      outcome: `1?${'x'.repeat(22)}`,
+      outcome: `1?${'x'.repeat(21)}…`,
     });
   });
 
