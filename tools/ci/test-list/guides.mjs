@@ -50,7 +50,10 @@ export const guides = {
       'whose snapshot stays until',
       'refused after a new package',
     ],
-    'e2e/sync/volume': ['keeps the results of a handed-over job', 'if it has a volume'],
+    'e2e/sync/volume': [
+      'keeps the results, the log and the outcome of a handed-over job',
+      'if it has a volume',
+    ],
     'e2e/jobs/rerun': ['never runs old code unasked', 'keeps the results, and says'],
     'e2e/jobs/handover': [
       'copies what git does not ignore',
