@@ -61,6 +61,7 @@ describe("a container's volume", { tags: [...syncTags, 'nftables'] }, () => {
     expect(next.stdout).toMatch(
       /^pod:2 \/workspace\/dsh-workspaces\/\S+ deleted the snapshot of pod:1 /,
     );
+    expect(next.stdout).toContain('kept the job logs in /workspace/dsh-job-stores');
     expect(next.stdout).toMatch(
       /the results in \/workspace\/dsh-snapshots\/jobs.*kept the workspaces in \/workspace\//,
     );

@@ -40,6 +40,13 @@ export function defineUntrustedResultTests(run: Laptop['run']): void {
     );
   });
 
+  test('does not advise fetching what cannot be fetched', async () => {
+    const { stderr } = await run(
+      `${PROJECT} finish 'mkfifo pipe'; dshctl fetch $job >&2; dshctl clean $job`,
+    );
+    expect(stderr).toMatch(/job \S+ has made pipe, which cannot be fetched/);
+  });
+
   test('obeys the export policy', async () => {
     const { stdout, stderr } = await run(
       `${PROJECT} finish 'touch krb5cc_1 ok'; dshctl fetch $job >&2; ls $R`,

@@ -26,6 +26,7 @@ export default function testBounds(hosts: BareHosts): void {
   test('idle file servers are retired, but none that a command or its daemon uses', async () => {
     const waiter = (name: string) =>
       `sh -c 'touch ${name}-began; until [ -e go ]; do sleep 0.1; done; echo ${name} >${name}'`;
+    await hosts.sudo('h2', 'mkdir -p /scratch/{a,b,run{1..12}}');
     const output = await hosts.check(`dsh -q -H h2 true
       dsh -q -H h2 --node-dir /scratch/a ${waiter('command')} &
       dsh -q -H h2 --node-dir /scratch/b sh -c "setsid -f ${waiter('daemon')} <&- >&- 2>&-"

@@ -145,6 +145,14 @@ export const cleaning: SyncCase[] = [
     { unsafe: 'no:', safe: 'yes', recent: '', kept: 'main.sh unfetched', workspace: '' },
   ],
   [
+    "lists a conflict's results, and never deletes them",
+    `echo old >e; start 'echo theirs >e'; echo mine >e; finish
+    dshctl clean --dry-run | awk -v path="$(conflicts)" '$2 == path { print $1, $5 }'
+    dshctl clean --older-than 0s >&2; cat $(conflicts)/e`,
+    'trash no:\ntheirs',
+    /kept the conflict /,
+  ],
+  [
     'needs --force for an unfetched change, or if the project is gone',
     `$S true; on_pod 'echo "echo v2" >main.sh'; dshctl clean pod:.; label unfetchedStatus echo $?
     $S true; rm main.sh; dshctl clean pod:.; label goneStatus echo $?`,

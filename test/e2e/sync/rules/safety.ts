@@ -94,7 +94,7 @@ export const safety: SyncCase[] = [
     `$S --sh 'mkdir -p .git/hooks; touch .git/hooks/pre-commit; ln -s /home/anna/.ssh l; ln -s $PWD/main.sh m'
     label status echo $?; label planted ls .git/hooks/pre-commit l; label link readlink m
     label nextOutput $S true 2>&1; label nextStatus echo $?`,
-    { status: '0', planted: '', link: 'main.sh', nextOutput: '', nextStatus: '0' },
+    { status: '122', planted: '', link: 'main.sh', nextOutput: '', nextStatus: '0' },
   ],
   [
     'make on the node sees an old edit',
