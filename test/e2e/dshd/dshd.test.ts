@@ -45,7 +45,7 @@ describe('dshd with invalid input', () => {
     ['h1\nh2 fast\n', /cluster, line 2: weight 'fast': expected a number above 0, as in/],
     ['h1 1 1 1\n', /cluster, line 1: '1': expected at most two weights/],
     ['h1\nh1\n', /cluster, line 2: node 'h1' is listed twice, first on line 1/],
-    ['h1 color=red\n', /line 1: attribute 'color': expected one of address, ssh, cpus/],
+    ['h1 color=red\n', /line 1: attribute 'color': expected one of address, ssh, hostname, cpus/],
   ];
   test.each(clusterFiles)('rejects the cluster file %j', async (content, message) => {
     writeFileSync(join(directory, 'cluster'), content);

@@ -8,13 +8,13 @@ const countServers = '$(pgrep -cfu anna "dsh-files serv[e]")';
 
 /** Defines the tests. */
 export default function testBounds(hosts: BareHosts): void {
-  test('large logs displace no small one, and an expired job leaves no environment', async () => {
+  test('logs stay however large they are, but an expired job leaves no environment', async () => {
     // Sparse files stand for the large logs.
     const grow = `log=/var/tmp/dsh-$(id -u)/jobs/logs/$DSH_JOB_ID/0; echo
       until [ -s $log ]; do sleep 0.05; done; truncate -s 2G $log`;
     await hosts.check(`dshctl up; dshctl wait $(TOKEN=canary-7c1f dsh --detach echo accuracy=0.97)
       for _ in 1 2 3; do dshctl wait $(dsh --detach --sh '${grow}'); done`);
-    expect(await hosts.check(`${waitForCleanup}; ls $store/logs | xargs`)).toBe('1 3 4');
+    expect(await hosts.check(`${waitForCleanup}; ls $store/logs | xargs`)).toBe('1 2 3 4');
     const search = 'cat $store/jobs.db* | grep -ac canary-7c1f || :';
     expect(await hosts.check(`${waitForCleanup}; ${search}`)).not.toBe('0');
     const output = await hosts.check(`${waitForCleanup}

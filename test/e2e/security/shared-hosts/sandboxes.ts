@@ -25,8 +25,8 @@ export default function testSandboxes(hosts: BareHosts): void {
   );
 
   test('a pending job waits for a service in its own sandbox, or outside', async () => {
-    const killService = `pkill -KILL -fu anna 'job-servic[e].js'
-      wait_for eval '! pgrep -fu anna "job-servic[e].js" >/dev/null'`;
+    const killService = `pkill -KILL -fu anna 'job-servic[e].cjs'
+      wait_for eval '! pgrep -fu anna "job-servic[e].cjs" >/dev/null'`;
     const submit =
       "/usr/local/lib/dsh/bin/slurm/sbatch -Q --hold -o /dev/null --wrap 'rm file' >/dev/null";
     const release = (id: number) => `/usr/local/lib/dsh/bin/slurm/scontrol release ${id}`;

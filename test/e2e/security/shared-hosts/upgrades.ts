@@ -53,7 +53,7 @@ export default function testUpgrades(hosts: BareHosts): void {
   test('nothing keeps running for a job store that was moved aside', async () => {
     const output = await hosts.check(`${OWN}; dshctl up h2 >/dev/null; touch .new-secret
       { ${submitJobs}; pgrep -fu anna '^dsh-job '; } >/dev/null; mv /var/tmp/dsh-$UID/jobs{,.damaged}
-      wait_for eval '! pgrep -fu anna job-servic[e].js >/dev/null'; touch go
+      wait_for eval '! pgrep -fu anna job-servic[e].cjs >/dev/null'; touch go
       wait_for eval '! pgrep -fu anna "^dsh-job " >/dev/null'
       dshctl logs -f $(dsh --detach echo fresh)`);
     expect(output).toBe('fresh');
