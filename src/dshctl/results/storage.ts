@@ -93,9 +93,13 @@ async function inspectStorage(location: Location): Promise<Inspection> {
     directory,
     source,
   );
-  // The advice only works in that project.
-  const project = source === undefined ? '' : ` (the project is ${describeProject(source)})`;
-  return { ...usage, obstacle: obstacle && obstacle + project };
+  return { ...usage, obstacle: obstacle && obstacle + formatProjectHint(location) };
+}
+
+/** Names a workspace's project, because the advice about its files only works there. */
+function formatProjectHint({ directory, source }: Location): string {
+  const hasProject = isWorkspace(directory) && source !== undefined;
+  return hasProject ? ` (the project is ${describeProject(source)})` : '';
 }
 
 /** Deletes a storage. Throws if it is in use or does not exist, or like `removeWorkspace`. */
@@ -107,7 +111,9 @@ async function removeStorage(location: Location, isForced: boolean): Promise<Rem
       )
     : removeMountedStorage(location);
   const { hasExisted, keptTrash } = await removal.catch((cause: Error) => {
-    throw new Error(`cannot delete ${name}: ${cause.message}`, { cause });
+    throw new Error(`cannot delete ${name}: ${cause.message}${formatProjectHint(location)}`, {
+      cause,
+    });
   });
 
   await Promise.all(records.map(removeUsedHost));

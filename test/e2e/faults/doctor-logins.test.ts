@@ -86,7 +86,7 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
       'a truncated probe response',
       () => `printf 'dsh-doctor-facts:{"user":'; exit 0`,
       'login',
-      /ssh h2 failed/,
+      /^ssh -F \S+ h2 failed/,
       /startup files/,
     ],
     [
@@ -124,11 +124,11 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
       ).stdout;
     fixture.setLoginScript('h2', other);
     expect(await call()).toMatch(
-      /^h2: dsh 0\.1\.9 is installed, but the local node has .* \[version\]\n {4}fix: run dshctl up h2\n/m,
+      /^h2: dsh 0\.1\.9 is installed, but the local node has .* \[version\]\n {4}fix: run dshctl up -e 'ssh -F \S+' h2\n/m,
     );
     fixture.setLoginScript('h2', 'export PATH=/usr/bin:/bin');
     expect(await call()).toMatch(
-      /^h2: the login shell cannot find dshexec.*\[runner\]\n {4}fix: run dshctl up h2/m,
+      /^h2: the login shell cannot find dshexec.*\[runner\]\n {4}fix: run dshctl up -e 'ssh -F \S+' h2/m,
     );
     fixture.setLoginScript('h2', undefined);
   });

@@ -43,7 +43,7 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
     const [first, second, third] = known.split('\n');
 
     change(`${first}\n${third}\n`);
-    await expectFinding('host-key', 'h2', /host key of h2 is not known/, /ssh h2 once/);
+    await expectFinding('host-key', 'h2', /host key of h2 is not known/, /ssh -F \S+ h2 once/);
     change(
       `${first}\n${second!.split(' ')[0]} ${third!.split(' ').slice(1).join(' ')}\n${third}\n`,
     );
@@ -89,7 +89,7 @@ describe('dshctl doctor', { tags: ['root', 'openssh-server', 'gcc'] }, () => {
 
   test('reports a daemon that is not running or hangs', async () => {
     await fixture.stopDaemon('h2');
-    await expectFinding('daemon', 'h2', /dshd is not running at/, /^run dshctl up h2, or /);
+    await expectFinding('daemon', 'h2', /dshd is not running at/, /^run dshctl up -e .* h2, or /);
     await fixture.startDaemon('h2');
     await fixture.stopDaemon('h2', 'SIGSTOP');
     await expectFinding('daemon', 'h2', /is not responding/, /restart/);

@@ -97,9 +97,9 @@ describe('a job that was handed over', {
     onTestFinished(() => browser.close());
     const url = /http:\/\/localhost:\d+/.exec(await sh('script -qc "dshctl status" /dev/null'))![0];
     const { page, errors } = await openPage(browser, url);
-    await page.getByText('h2:1 of anna: 1 succeeded, 1 running, 2 pending, 1 failed').waitFor();
+    await page.getByText('anna/h2:1: 1 succeeded, 1 running, 2 pending, 1 failed').waitFor();
     const ids = await page.locator('.jobs tbody th').allTextContents();
-    expect(ids).toEqual(['h2:1_3', 'h2:1_[4-5%1]', 'h2:1_2', 'h2:1_1']);
+    expect(ids).toEqual(['anna/h2:1_3', 'anna/h2:1_[4-5%1]', 'anna/h2:1_2', 'anna/h2:1_1']);
     await page.locator('.jobs').getByRole('link', { name: 'h2:1_3' }).click();
     await page.locator('pre', { hasText: /^sh train$/ }).waitFor();
     expect(errors).toEqual([]);

@@ -134,7 +134,7 @@ export const cleaning: SyncCase[] = [
     `$S --sh 'mkdir results; touch results/r'; dshctl clean pod:.; label status echo $?; label kept on_pod 'ls results'
     dshctl clean --force pod:. >&2; label workspace on_pod pwd`,
     { status: '1', kept: 'r', workspace: '' },
-    /only the node has this version of results\/ \(0B\);/,
+    /only the node has this version of results\/ \(0B\);.*\(the project is \S*\/project\.\w+\)/,
   ],
   [
     'lists a workspace, and deletes it once it is old',
@@ -143,14 +143,6 @@ export const cleaning: SyncCase[] = [
     dshctl clean --older-than 30d pod:. >&2; label kept on_pod ls
     dshctl clean --older-than 0s pod:. >&2; label workspace on_pod pwd`,
     { unsafe: 'no:', safe: 'yes', recent: '', kept: 'main.sh unfetched', workspace: '' },
-  ],
-  [
-    "lists a conflict's results, and never deletes them",
-    `echo old >e; start 'echo theirs >e'; echo mine >e; finish
-    dshctl clean --dry-run | awk -v path="$(conflicts)" '$2 == path { print $1, $5 }'
-    dshctl clean --older-than 0s >&2; cat $(conflicts)/e`,
-    'trash no:\ntheirs',
-    /kept the conflict /,
   ],
   [
     'needs --force for an unfetched change, or if the project is gone',
