@@ -136,8 +136,8 @@ function describeMissingFiles(
   const path = results?.path ?? '';
   const { base } = loadBase(path, results?.base, entries);
   const { changes, removals } = findRemoteChanges(base, entries);
-  // A link holds no data.
   const fetchable = changes.filter((each) => !isNeverFetched(each));
+  // A link holds no data.
   const change =
     fetchable.find(({ kind }) => kind === 'file') ??
     fetchable.find(({ kind }) => kind === 'directory');
