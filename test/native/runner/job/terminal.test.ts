@@ -128,7 +128,8 @@ describe('a terminal', () => {
   });
 
   it("sends the client's SIGINT to the foreground process group", async () => {
-    const foreground = `trap 'echo job; kill $!; exit 3' INT; sleep 1000 & echo ready; wait`;
+    // The signal may kill sleep before that has started to ignore it.
+    const foreground = `trap 'echo job; kill $! 2>/dev/null; exit 3' INT; sleep 1000 & echo ready; wait`;
     const job = onTerminal('set -m; trap "echo shell" INT; sh -c "$0"; echo $?', {}, foreground);
     await job.waitForText(1, 'ready');
     job.send({ type: 'signal', signal: constants.signals.SIGINT, isForGroup: 1 });
