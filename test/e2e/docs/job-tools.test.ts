@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { cloneCondaEnvironment } from '../../../tools/provision/conda-environments.mjs';
 import { readDocSection } from '../../fixtures/doc-section.ts';
 import { type GuideReader, openGuideReader } from '../../fixtures/guide-reader.ts';
-import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
+import { installIdleGpus } from '../../fixtures/scripted-gpus.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 
 const PAGE = 'docs/job-tools.md';
@@ -37,10 +37,8 @@ describe('the tools beside a job', {
   const { sudo, getHosts } = useSyncHosts(['kepler']);
 
   beforeAll(async () => {
-    const { shared, addNodeJs } = getHosts();
-    await addNodeJs();
-    writeIdleGpus(shared, { kepler: 1 });
-    await sudo('kepler', `cp ${shared}/kepler/* /usr/bin`);
+    await getHosts().addNodeJs();
+    await installIdleGpus(getHosts(), { kepler: 1 });
     await installEnvironment('recipes', 'laptop', CONDA);
     await installEnvironment('research', 'laptop', '/home/anna/.conda/envs/ml');
     await sudo('laptop', 'chown -R anna: ~anna');

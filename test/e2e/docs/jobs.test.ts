@@ -3,13 +3,12 @@ import { describe, test } from 'vitest';
 import { openGuideReader } from '../../fixtures/guide-reader.ts';
 import { useLaptop } from '../../fixtures/laptop.ts';
 import { scenarioLabTags } from '../../fixtures/scenario-lab.ts';
-import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
+import { installIdleGpus } from '../../fixtures/scripted-gpus.ts';
 
 describe('the guide to jobs', { tags: [...scenarioLabTags, 'tmux'] }, () => {
-  const { check, getHosts } = useLaptop(['newton', 'kepler'], async ({ shared, run }) => {
-    writeIdleGpus(shared, { kepler: 1 });
-    await run('kepler', `cp ${shared}/kepler/* /usr/bin`);
-  });
+  const { check, getHosts } = useLaptop(['newton', 'kepler'], (hosts) =>
+    installIdleGpus(hosts, { kepler: 1 }),
+  );
 
   test('shows what its commands print', async () => {
     await check('dshctl up --submit-only');

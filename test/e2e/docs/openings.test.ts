@@ -9,7 +9,7 @@ import {
   useGuideHosts,
 } from '../../fixtures/guide-hosts.ts';
 import type { GuideReader } from '../../fixtures/guide-reader.ts';
-import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
+import { installIdleGpus } from '../../fixtures/scripted-gpus.ts';
 
 /** Forks until a child has the process ID 12000, which then writes its temporary file. */
 const TASK = `#!/bin/bash
@@ -106,9 +106,7 @@ describe('a guide shows what its commands print', { tags: guideTags }, () => {
   });
 
   test('monitoring', async () => {
-    const { shared } = getHosts();
-    writeIdleGpus(shared, { kepler: 1 });
-    await sudo('kepler', `cp ${shared}/kepler/* /usr/bin`);
+    await installIdleGpus(getHosts(), { kepler: 1 });
     onTestFinished(() => sudo('kepler', 'rm /usr/bin/nvidia-smi'));
     const { follow } = await openCluster();
     await follow('docs/monitoring.md', {

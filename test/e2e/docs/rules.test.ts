@@ -1,17 +1,15 @@
 /** Runs the examples of the manual's chapters on rules, which share one cluster. */
 import { beforeAll, describe, test } from 'vitest';
 import { type GuideReader, openGuideReader } from '../../fixtures/guide-reader.ts';
-import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
+import { installIdleGpus } from '../../fixtures/scripted-gpus.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 
 describe('a chapter shows what its examples print', { tags: [...syncTags, 'tmux'] }, () => {
   const { sudo, getHosts } = useSyncHosts(['kepler']);
 
   beforeAll(async () => {
-    const { shared, addNodeJs } = getHosts();
-    await addNodeJs();
-    writeIdleGpus(shared, { kepler: 1 });
-    await sudo('kepler', `cp ${shared}/kepler/* /usr/bin`);
+    await getHosts().addNodeJs();
+    await installIdleGpus(getHosts(), { kepler: 1 });
     await sudo('kepler', 'git config --system user.name A; git config --system user.email a@b');
   });
 

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import { cloneCondaEnvironment } from '../../../tools/provision/conda-environments.mjs';
 import { openGuideReader } from '../../fixtures/guide-reader.ts';
-import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
+import { installIdleGpus } from '../../fixtures/scripted-gpus.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 
 const SERVERS = ['kepler', 'curie'];
@@ -50,8 +50,7 @@ describe('the training guide', {
   async function installSoftware(): Promise<void> {
     const { shared, addNodeJs } = getHosts();
     await addNodeJs();
-    writeIdleGpus(shared, { kepler: 1, curie: 1 });
-    for (const host of SERVERS) await sudo(host, `cp ${shared}/${host}/* /usr/bin`);
+    await installIdleGpus(getHosts(), { kepler: 1, curie: 1 });
     cloneCondaEnvironment('pytorch', `${shared}/env`, ENVIRONMENT);
     await sudo('laptop', `mv ${shared}/env ${ENVIRONMENT}; chown -R anna: ${ENVIRONMENT}`);
     cloneCondaEnvironment('pytorch', `${shared}/env`, '/opt/conda');

@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
-import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
+import { installIdleGpus } from '../../fixtures/scripted-gpus.ts';
 
 const train = `epoch=$(cat $1.checkpoint 2>/dev/null || echo 0)
 echo "from epoch $epoch on $(hostname), GPU $CUDA_VISIBLE_DEVICES"
@@ -25,8 +25,7 @@ describe('detached jobs without a shared filesystem', {
 
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2']);
-    writeIdleGpus(fresh.shared, { h2: 1 });
-    await fresh.run('h2', `cp ${fresh.shared}/h2/* /usr/bin`);
+    await installIdleGpus(fresh, { h2: 1 });
     await fresh.addNodeJs();
     await fresh.install('h1', 'anna');
     await sh(`dshctl up h2; cat >train <<'END'\n${train}\nEND`);
@@ -88,5 +87,15 @@ describe('detached jobs without a shared filesystem', {
     const { stdout, stderr } = await sh(`PATH=~/.local/lib/dsh/bin/slurm:$PATH
       sbatch -QW -n2 --gres=gpumem:8G -o first --wrap '${inner}'; cat first next`);
     expect({ stdout, stderr }).toEqual({ stdout: '0\n0\nh2\nh2\n', stderr: '' });
+  });
+
+  // There, files have another device number than their directory, as if they were mounted.
+  test("remove a batch job's TMPDIR from overlayfs", async () => {
+    const job = 'stat -fc %T $TMPDIR; mkdir $TMPDIR/a; touch $TMPDIR/a/b; echo $TMPDIR >used';
+    const { stdout, stderr } = await sh(`PATH=~/.local/lib/dsh/bin/slurm:$PATH
+      srun -Q -w h1 sh -c '${job}'
+      ls -d $(cat used)`);
+    expect(stdout).toBe('overlayfs\n');
+    expect(stderr).toContain('No such file or directory');
   });
 });

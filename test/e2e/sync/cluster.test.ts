@@ -1,17 +1,15 @@
 /** Tests `dsh --sync` in a cluster whose remote nodes cannot mount. Only the container has GPUs. */
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
+import { installIdleGpus } from '../../fixtures/scripted-gpus.ts';
 import { syncTags, useSyncHosts } from '../../fixtures/sync-hosts.ts';
 import { parseLabels } from '../../fixtures/labels.ts';
 
 describe('dsh --sync in a cluster', { tags: syncTags }, () => {
-  const { run, sudo, getHosts } = useSyncHosts();
+  const { run, getHosts } = useSyncHosts();
 
   beforeAll(async () => {
-    const { shared, addNodeJs } = getHosts();
-    writeIdleGpus(shared, { pod: 2, laptop: 1 });
-    for (const host of ['pod', 'laptop']) await sudo(host, `cp ${shared}/${host}/* /usr/bin`);
-    await addNodeJs();
+    await installIdleGpus(getHosts(), { pod: 2, laptop: 1 });
+    await getHosts().addNodeJs();
     await run('dshctl up pod locked');
     // The rows of a node's GPUs have its state too.
     const countRestricted = async () =>
