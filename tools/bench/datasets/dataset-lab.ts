@@ -44,6 +44,7 @@ export async function startDatasetLab(context: BenchContext): Promise<WorkloadLa
   await installContentCounter(lab);
   await lab.run(`cat >disk/loader.py <<'END'\n${readSource('loader.py')}END`);
   for (const { name } of lab.lab.hosts) await lab.run('echo Compression no >>~/.ssh/config', name);
+  await lab.run('dshctl trust h2');
   await prepareAlternatives(lab);
   await lab.lab.host('h1').setLink('lan');
   return lab;
