@@ -111,7 +111,7 @@ describe('npm run demo -- COMMAND', () => {
 
     expect(status, stderr).toBe(0);
     expect(readdirSync(project)).toEqual(['a', 'dsh-results']);
-    expect(readdirSync(`${project}/dsh-results/beta-1`)).toEqual(['b']);
+    expect(readdirSync(`${project}/dsh-results/beta-1`)).toEqual(['.dsh', 'b']);
     expect(listLeftovers()).toEqual([]);
   });
 
@@ -124,11 +124,12 @@ describe('npm run demo -- COMMAND', () => {
     expect(readFileSync(`${directory}/a`, 'utf8'), stderr).toBe('remote\n');
   });
 
-  test("refuses the user's real hosts and cluster", async () => {
+  test("refuses the user's real hosts and cluster", { tags: ['rsync'] }, async () => {
     const { stdout, stderr } = await createUser().run(
-      'dsh -H kepler echo ran; echo $?; for each in down "drain --for 1s" resume; do dshctl $each; echo $?; done',
+      `for option in '' --sync; do dsh $option -H kepler echo ran; echo $?; done
+      for each in "trust kepler" down "drain --for 1s" resume; do dshctl $each; echo $?; done`,
     );
-    expect(stdout).toBe('125\n1\n1\n1\n');
+    expect(stdout).toBe('125\n125\n1\n1\n1\n1\n');
     expect(stderr).toMatch(/only the nodes alpha, beta and gamma[^]*exit the demo first/);
   });
 
@@ -192,7 +193,7 @@ describe('npm run demo -- COMMAND', () => {
 
 /** Copies what the demo needs to run without a build. */
 function copyBuild(checkout: string): void {
-  for (const name of ['package.json', 'bin', 'dist', 'tools/lab', 'build/tools']) {
+  for (const name of ['package.json', 'bin', 'dist', 'packaging', 'tools/lab', 'build/tools']) {
     cpSync(`${projectDirectory}/${name}`, `${checkout}/${name}`, { recursive: true });
   }
 }
