@@ -1,13 +1,19 @@
 /** Tests `dsh --detach=NODE` with a project and data on NFS. */
+import { mkdirSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
 import type { Hosts } from './fixtures/hosts.ts';
 
 /** Defines the tests. */
 export function testHandover(hosts: Hosts): void {
-  // The hosts have the real home directory of root, which must stay unchanged.
+  // The hosts have the real home directory of root, which must stay unchanged. A handover would
+  // refuse a tmpfs in its place.
   beforeAll(async () => {
-    const mount = ['mount', '--mkdir', '-t', 'tmpfs', 'none', '/root/.local'];
-    for (const host of ['h1', 'h2']) await hosts.lab().runFrom(host, mount);
+    const lab = hosts.lab();
+    for (const host of ['h1', 'h2']) {
+      const directory = `${lab.host(host).directory}/local`;
+      mkdirSync(directory);
+      await lab.runFrom(host, ['mount', '--mkdir', '--bind', directory, '/root/.local']);
+    }
   });
 
   test('copies the project, and uses shared data in place', async () => {

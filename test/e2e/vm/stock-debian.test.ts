@@ -34,6 +34,10 @@ describe('stock Debian', { tags: ['vm-image', ...scenarioLabTags] }, () => {
 });
 
 function testNode(): void {
+  beforeAll(async () => {
+    await run('dshctl trust h2', 'h1', 'anna');
+  });
+
   test('runs a command on its own kernel, in a logind session', async () => {
     expect(await run('dsh -H h2 cat /proc/version /proc/self/cgroup', 'h1', 'anna')).toMatch(
       /Debian 6\.1\..*\n0::\/user.slice\/user-1000.slice\/session-\d+\.scope$/,
