@@ -31,7 +31,7 @@ describe('the web page of a cluster with 1,000 nodes', { tags: ['chromium'] }, (
 
   test('shows all nodes without scrolling on a wide screen', async () => {
     const { page, errors } = await openPage(browser, cluster.url, { height: 940 });
-    await page.getByText(/^\d+ of 1,000$/).waitFor();
+    await page.getByText(`${NODES - DOWN_NODES} of 1,000`).waitFor();
     const cells = page.locator('.map a');
     expect(await cells.count()).toBe(NODES);
     const [first, second] = await Promise.all(
@@ -62,7 +62,7 @@ describe('the web page of a cluster with 1,000 nodes', { tags: ['chromium'] }, (
 
   test('stays usable while all nodes are updating', async () => {
     const { page } = await openPage(browser, cluster.url, { width: 390, height: 844 });
-    await page.getByText(/^\d+ of 1,000$/).waitFor();
+    await page.getByText(`${NODES - DOWN_NODES} of 1,000`).waitFor();
     await page.locator('.map a').first().focus();
     await page.keyboard.press('End');
     const name = await page.locator('.map a:focus').getAttribute('data-node');
