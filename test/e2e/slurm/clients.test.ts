@@ -31,7 +31,7 @@ const publicScripts = [
     [
       '--job-name=rna',
       '--partition=condo',
-      '--exclude=gpu[2607-2609]',
+      '--exclude=h[1-2]',
       '--gres=gpu:2',
       '--cpus-per-task=2',
       '--mem=19M',
