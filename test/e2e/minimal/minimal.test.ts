@@ -36,7 +36,9 @@ describe('npm run demo and npm test pass and leave only caches outside the clone
     const harmless = /^\/tmp($|\/node-compile-cache|\/cc\w{6}\.s$)/;
     // Any use of dsh creates the user's private directories, with their small caches.
     const own = `dsh-${variant.user === 'root' ? 0 : 1000}`;
-    const caches = new RegExp(`^(/var)?(/tmp(/${own}(/history|/profiles.*|/transports)?)?)?$`);
+    const caches = new RegExp(
+      `^(/var)?(/tmp(/${own}(/compiled.*|/history|/profiles.*|/transports)?)?)?$`,
+    );
     // npm creates its cache directory, which stays empty.
     const npmCache = /^\/(root|home\/anna)(\/\.npm)?$/;
     const expected = [harmless, caches, npmCache];
