@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { type LinkName, type LinkProfile, linkProfiles } from '../../lab/link.ts';
 import { projectDirectory } from '../../lab/project-paths.ts';
+import { runOn } from '../bench-lab.ts';
 import type { BenchContext } from '../context.ts';
 import { makeRow, type ResultRow } from '../result-row.ts';
 import { median } from '../statistics.ts';
@@ -26,6 +27,8 @@ export async function benchLocalhost(context: BenchContext): Promise<readonly Re
   if (!context.hasRequirements('localhost', ['root', 'workload-root'])) return [];
   const lab = await startWorkloadLab(context, { hosts: 3 });
   await startServers(lab);
+  // Within a minute, the node makes more connections to one address than it has ports.
+  await runOn(lab.lab, 'h2', ['sh', '-c', 'echo 1 >/proc/sys/net/ipv4/tcp_tw_reuse']);
   const rows: ResultRow[] = [];
   for (const each of listNativeComparisons()) rows.push(await compare(context, lab, each));
   for (const link of (context.links ?? Object.keys(linkProfiles)) as readonly LinkName[]) {
