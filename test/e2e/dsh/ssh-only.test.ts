@@ -4,7 +4,7 @@ import { sshOnlyFirewall } from '../../../tools/lab/netns.ts';
 import { waitUntil } from '../../../tools/lab/wait.ts';
 import type { NodeStatus } from '../../../src/core/wire/node-status.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
-import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
+import { installIdleGpus } from '../../fixtures/scripted-gpus.ts';
 
 const requirements = ['namespaces', 'iproute2', 'openssh-server', 'debian-root', 'nftables'];
 
@@ -13,8 +13,7 @@ describe('on an ssh-only network', { tags: requirements }, () => {
   beforeAll(async () => {
     fresh = await startFreshHosts(['h1', 'h2', 'h3']);
     for (const host of fresh.lab.hosts) await host.setFirewall(sshOnlyFirewall);
-    writeIdleGpus(fresh.shared, { h3: 1 });
-    await fresh.run('h3', `install ${fresh.shared}/h3/* /usr/local/bin`);
+    await installIdleGpus(fresh, { h3: 1 });
     await fresh.addNodeJs();
     await fresh.install('h1');
   });

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ForwardingError } from '../../../src/core/wire/forwarding-error.ts';
 import { projectDirectory } from '../../../tools/lab/project-paths.ts';
 import { type FreshHosts, startFreshHosts } from '../../fixtures/fresh-hosts.ts';
-import { writeIdleGpus } from '../../fixtures/scripted-gpus.ts';
+import { installIdleGpus } from '../../fixtures/scripted-gpus.ts';
 
 let fresh: FreshHosts;
 
@@ -43,10 +43,10 @@ async function startCluster(): Promise<void> {
   const { shared } = fresh;
   copyFileSync(`${projectDirectory}/tools/lab/deny-namespaces.c`, `${shared}/deny.c`);
   copyFileSync(`${projectDirectory}/dist/${machine()}/dsh-files`, `${shared}/dsh-files`);
-  writeIdleGpus(shared, { gpubox: 1 });
+  await installIdleGpus(fresh, { gpubox: 1 });
   await runAsRoot(
     'gpubox',
-    `gcc ${shared}/deny.c -o /bin/deny; rm /dev/fuse; cp ${shared}/gpubox/* /usr/bin
+    `gcc ${shared}/deny.c -o /bin/deny; rm /dev/fuse
     printf '#!/bin/sh\\nexec /bin/deny /bin/bash "$@"\\n' >/bin/confined; chmod +x /bin/confined
     usermod -s /bin/confined root`,
   );

@@ -89,7 +89,7 @@ describe('detached jobs without a shared filesystem', {
     expect({ stdout, stderr }).toEqual({ stdout: '0\n0\nh2\nh2\n', stderr: '' });
   });
 
-  // There, files have another device number than their directory, as if they were mounted.
+  // On overlayfs, a file's device number can differ from its directory's, like a mount point's.
   test("remove a batch job's TMPDIR from overlayfs", async () => {
     const job = 'stat -fc %T $TMPDIR; mkdir $TMPDIR/a; touch $TMPDIR/a/b; echo $TMPDIR >used';
     const { stdout, stderr } = await sh(`PATH=~/.local/lib/dsh/bin/slurm:$PATH
