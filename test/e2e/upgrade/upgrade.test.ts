@@ -12,6 +12,9 @@ import { type StoredState, stores } from './stored-states.ts';
 
 const lastRelease = releases.at(-1)!;
 
+// The first run in a checkout compiles every release, which takes minutes each on a busy host.
+const BUILD_TIMEOUT_MS = releases.length * 20 * 60_000;
+
 describe('an upgrade', { tags: [...bareHostsTags, 'git-history'] }, () => {
   const hosts = useBareHosts({ hasDsh: false });
   const trees = new Map<Release, string>();
@@ -21,7 +24,7 @@ describe('an upgrade', { tags: [...bareHostsTags, 'git-history'] }, () => {
     for (const host of ['h1', 'h2']) {
       await hosts.sudo(host, 'git config --system user.name A; git config --system user.email a@b');
     }
-  });
+  }, BUILD_TIMEOUT_MS);
 
   async function start(release: Release): Promise<void> {
     await installBuild(hosts, trees.get(release));
