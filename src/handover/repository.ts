@@ -236,7 +236,8 @@ function writeIndex({ root, links }: Tree, path: string, index: readonly IndexEn
     });
   }
 
-  // The packs do not exist yet, but git reads a file's blob to decide about its line endings.
+  // The packs do not exist yet, but git reads blobs: a file's to decide about its line endings, and
+  // a recent link's whenever it writes the index.
   const objects = resolve(root, runGit(root, ['rev-parse', '--git-path', 'objects']).slice(0, -1));
   const borrowing = { ...env, GIT_ALTERNATE_OBJECT_DIRECTORIES: JSON.stringify(objects) };
   runGit(root, ['update-index', '-q', '--unmerged', '--refresh'], { env: borrowing });
@@ -255,7 +256,7 @@ function writeIndex({ root, links }: Tree, path: string, index: readonly IndexEn
     .filter((name) => tracked.has(name) && !expected.has(name));
   if (rewritten.length === 0) return;
   const input = joinRecords(rewritten);
-  runGit(root, ['update-index', '--assume-unchanged', '-z', '--stdin'], { env, input });
+  runGit(root, ['update-index', '--assume-unchanged', '-z', '--stdin'], { env: borrowing, input });
 }
 
 /** Returns the environment in which git uses the new repository, and no other configuration. */

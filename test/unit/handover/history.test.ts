@@ -37,7 +37,7 @@ async function createSnapshot(script: string) {
 
 /** Fills a snapshot's directory, and returns its commit and the number of packs that `basis` has given it. */
 async function copyProject(root: string, copy: string, basis: string) {
-  execFileSync('sh', ['-ec', `cp -p * ${copy}`], { cwd: root });
+  execFileSync('sh', ['-ec', `cp -Pp * ${copy}`], { cwd: root });
   const tree = createTree(root, selectProject(root, createFilter()));
   let shared: string[] = [];
   const commit = await buildRepository(tree, () => true, `${copy}/.git`, {
@@ -73,6 +73,13 @@ test('git add -N survives', async () => {
     'echo 2 | tee intended >staged; git add staged; git add -N intended',
   );
   expect(snapshot('git status --short')).toBe(' A intended\nA  staged\n');
+});
+
+test('a link that is no older than the index is unmodified', async () => {
+  const { snapshot } = await createSnapshot(
+    'ln -s kept link; ln -s "$PWD/kept" rewritten; touch -hd tomorrow link; git add .; git commit -qm links',
+  );
+  expect(snapshot('git diff-index --name-only HEAD')).toBe('');
 });
 
 test("the earlier commits do not count as the job's", async () => {
