@@ -6,7 +6,7 @@ export interface CommandOptions {
   readonly directory?: string | undefined;
   /** The complete environment. Default: that of this process. */
   readonly environment?: NodeJS.ProcessEnv | undefined;
-  /** The command's standard input. Default: empty. */
+  /** The command's standard input. Default: /dev/null. */
   readonly input?: string | Uint8Array | undefined;
   /** The time after which the command is killed with SIGKILL. Default: one minute. */
   readonly timeoutMs?: number | undefined;
@@ -35,13 +35,14 @@ const TIMEOUT_MS = 60_000;
  */
 export async function runCommand(
   [program = '', ...args]: readonly string[],
-  { directory, environment, input = '', timeoutMs = TIMEOUT_MS }: CommandOptions = {},
+  { directory, environment, input, timeoutMs = TIMEOUT_MS }: CommandOptions = {},
 ): Promise<CommandResult> {
   const subprocess = execa(program, args, {
     ...(directory !== undefined && { cwd: directory }),
     env: environment ?? process.env,
     extendEnv: false,
-    input,
+    // An empty pipe would still be open when a quick command looks at it on a busy host.
+    ...(input === undefined ? { stdin: 'ignore' } : { input }),
     encoding: 'buffer',
     stripFinalNewline: false,
     maxBuffer: Infinity,
