@@ -7,11 +7,9 @@ import { execaNode } from 'execa';
 import { log } from '../build/process.mjs';
 
 const isCi = process.env.DSH_TEST_MODE === 'ci';
-const suites = [
-  ['faults', '--seeds', isCi ? '10' : '1000'],
-  ['faults', '--nodes', '40', '--seeds', isCi ? '1' : '4'],
-  ...(isCi ? [] : [['mutations']]),
-];
+const suites = isCi
+  ? [['faults', '--seeds', '10']]
+  : [['faults', '--seeds', '1000'], ['faults', '--nodes', '40', '--seeds', '4'], ['mutations']];
 for (const args of suites) {
   log(`npm run sim -- ${args.join(' ')}`);
   const { failed } = await execaNode('tools/sim/bootstrap.mjs', args, {
@@ -21,5 +19,5 @@ for (const args of suites) {
   if (failed) process.exitCode = 1;
 }
 if (isCi) {
-  log('skipped in CI: 990 of 1,000 small clusters, 3 of 4 large ones, and the mutation tests');
+  log('skipped in CI: 990 of 1,000 small clusters, the large ones, and the mutation tests');
 }

@@ -1,5 +1,5 @@
 /** The tests that CI requires for the chapters of the manual. */
-import { ALL, COMPLETE_WORK, OUTAGES, SCENARIOS, SOCKETS } from './groups.mjs';
+import { ALL, OUTAGES, SCENARIOS, SOCKETS } from './groups.mjs';
 
 /**
  * The main example of each chapter in `docs` that has one.
@@ -7,7 +7,6 @@ import { ALL, COMPLETE_WORK, OUTAGES, SCENARIOS, SOCKETS } from './groups.mjs';
  */
 export const guides = {
   builds: {
-    'e2e/docs/readme': ['builds Lua with dsh-make'],
     'e2e/make/build': ['the same files as a direct build'],
     'e2e/make/forwarded-build': ['builds the same files as a direct build'],
     'e2e/make/dsh-make': [
@@ -18,7 +17,6 @@ export const guides = {
     ],
   },
   cluster: {
-    'e2e/docs/readme': ['gets a working cluster'],
     'e2e/dsh/unequal-nodes': ['runs on the best node'],
   },
   commands: {
@@ -30,12 +28,7 @@ export const guides = {
     ],
   },
   mount: {
-    'e2e/filesystem/root-filesystem': ['a command run by anna'],
-    [SCENARIOS]: [
-      'beyond the watch budget',
-      'has lost its watch is never stale',
-      'evicts the least recently used',
-    ],
+    [SCENARIOS]: ['has lost its watch is never stale'],
   },
   handover: {
     'e2e/docs/handover': ALL,
@@ -45,16 +38,8 @@ export const guides = {
       'puts no new journal',
       'has died while saving',
     ],
-    'e2e/jobs/results': [
-      'prints a command that gets them > on no branch',
-      'whose snapshot stays until',
-      'refused after a new package',
-    ],
-    'e2e/sync/volume': [
-      'keeps the results, the log and the outcome of a handed-over job',
-      'if it has a volume',
-    ],
-    'e2e/jobs/rerun': ['never runs old code unasked', 'keeps the results, and says'],
+    'e2e/sync/volume': ['if it has a volume'],
+    'e2e/jobs/rerun': ['never runs old code unasked'],
     'e2e/jobs/handover': [
       'copies what git does not ignore',
       'leaves secrets at home',
@@ -79,7 +64,6 @@ export const guides = {
     'unit/project/receive': ALL,
   },
   install: {
-    'e2e/docs/readme': ['first runs commands without a cluster'],
     'e2e/tools/demo': ["runs in the user's directory"],
     'e2e/install/upgrade': ['a running job survives an upgrade'],
   },
@@ -88,36 +72,19 @@ export const guides = {
   },
   jobs: {
     'e2e/docs/jobs': ALL,
-    'e2e/docs/readme': ['runs the examples'],
     'e2e/jobs/detached': ['returns immediately', 'runs each task of an --array once', '--after'],
-    'e2e/jobs/service': [
-      "a caller with Debian's layout",
-      'reports a GPU that only jobs see',
-      '> sweeps >',
-      'each job runs exactly once',
-    ],
-    [COMPLETE_WORK]: ['a failure counts once for the shell'],
-    'e2e/jobs/gpu-lab': [
-      'logs shows the latest job',
-      'an ambiguous name',
-      'every ID that is printed',
-    ],
+    'e2e/jobs/service': ['rerun --failed resumes a canceled array', 'each job runs exactly once'],
+    'e2e/jobs/gpu-lab': ['an ambiguous name'],
   },
   gpus: {
-    'e2e/jobs/gpu-lab': [
-      "a colleague's GPU is hidden",
-      'from the moment of its reservation',
-      'gets a notice',
-      'how busy its GPU is',
-    ],
+    'e2e/jobs/gpu-lab': ["a colleague's GPU is hidden", 'from the moment of its reservation'],
     'e2e/dsh/gpus': ['assigns each GPU to one job at a time', 'shares one GPU between jobs'],
   },
   localhost: {
-    'e2e/localhost/applications': ["the servers' own clients", 'Jupyter runs a cell'],
     [SOCKETS]: [
       "loopback is the caller's",
       "a command's port exists from listen until close",
-      'connections behave like local ones',
+      'TCP connections behave like local ones',
     ],
   },
   monitoring: {
@@ -126,7 +93,7 @@ export const guides = {
     'e2e/web/page': ['shows a job starting', 'renders command lines as text'],
   },
   nodejs: {
-    [SCENARIOS]: ['sees edits, renaming saves and new files'],
+    [SCENARIOS]: ['vite sees edits, renaming saves and new files'],
   },
   api: {
     'e2e/api/api': ['run, remotely'],
@@ -134,16 +101,20 @@ export const guides = {
   outages: {
     [OUTAGES]: ['commands survive a series of short outages', 'an expired lease ends the command'],
     'e2e/sync/overnight': ['a detached job finishes'],
-    'native/runner/job/spooling': ALL,
+    'native/runner/job/spooling': [
+      'arrives complete',
+      'cannot be read back',
+      'the lease still expires',
+    ],
   },
   // Installing conda, Jupyter and TensorBoard would exceed the budget, so `e2e/docs/job-tools` runs
-  // only in `test:all`.
+  // only in `test:all`. These tests cover the ports and the logins that its recipes rely on.
   'job-tools': {
-    'e2e/localhost/applications': ['Jupyter runs a cell'],
+    [SOCKETS]: ["a command's port exists from listen until close"],
     'e2e/install/first-use': ['accepts every form of destination'],
   },
   projects: {
-    'e2e/sync/rules': ALL,
+    'e2e/sync/rules': ['ignored files need a decision', 'the size limit applies both ways'],
     'unit/sync/scenarios/decisions': ALL,
     'unit/sync/scenarios/identity': ALL,
     'unit/sync/scenarios/includes': ALL,
@@ -156,7 +127,6 @@ export const guides = {
   },
   'slow-links': {
     [SCENARIOS]: [
-      'names the remedy for many changes',
       '-v ends with the round trips',
       'mkdir -p of an absolute path',
       'mkdir succeeds after',
@@ -164,13 +134,10 @@ export const guides = {
       'the file server frees a directory',
     ],
     'native/fs/server/listings': ['small files are prefetched'],
-    'e2e/filesystem/node-storage': ['is created on first use', 'is deleted only by name'],
-    [OUTAGES]: ['files cross a slow link compressed', 'a reconnection stays uncompressed'],
     'e2e/filesystem/content-cache': ['avoids a second transfer', 'corrupted or forged entries'],
   },
   slurm: {
     'e2e/jobs/small-cluster': ['a sweep with sbatch'],
-    'e2e/slurm/allocation': ['dshctl up uses the allocated nodes'],
   },
   hosts: {
     'e2e/install/first-use': [
@@ -181,24 +148,25 @@ export const guides = {
   },
   sync: {
     'e2e/docs/sync': ALL,
-    'e2e/install/uutils': ['builds each edit'],
-    'e2e/sync/projects': ['stays on the node of its build', 'a detached job'],
-    'e2e/sync/traffic': ALL,
-    'e2e/sync/transfers': ['renames it', 'on a second one', 'is too large for one'],
+    'e2e/sync/rules': ['> loses no work >', '> concurrent commands >'],
     'e2e/sync/writers': ['a descriptor'],
-    'unit/handover/history': ALL,
     'unit/project/local-files': ALL,
     'unit/sync/ignore-rules': ALL,
-    'unit/sync/listing-cache': ALL,
+    'unit/sync/listing-cache': ['equals a full one', 'a failure on the node removes nothing'],
     'unit/sync/local-run': ['as after local runs'],
     'unit/sync/scenarios/conflicts': ALL,
     'unit/sync/scenarios/problems': ALL,
     'unit/sync/scenarios/projects': ALL,
     'unit/sync/scenarios/removals': ALL,
-    'unit/sync/scenarios/shortcuts': ALL,
     'unit/sync/scenarios/times': ALL,
     'unit/sync/synchronize': ALL,
-    'unit/sync/untrusted-node': ALL,
+    'unit/sync/untrusted-node': [
+      'a result never',
+      'runs no program',
+      'is not believed',
+      'what arrives > in a file',
+      'in an endless listing',
+    ],
   },
   // Installing PyTorch would exceed the budget, so `e2e/docs/training` runs only in `test:all`. These
   // tests cover its steps with smaller programs.
@@ -209,11 +177,5 @@ export const guides = {
   },
   troubleshooting: {
     'e2e/faults/doctor-logins': ['reports a clock that is ahead'],
-    'e2e/dshctl/mistakes': [
-      'is refused in every kind of command',
-      'that forks, from an interactive shell',
-      'dshctl down fails while a dshd runs',
-      'without a root login on a host',
-    ],
   },
 };

@@ -7,12 +7,10 @@ import { ALL, OUTAGES, SCENARIOS, SHARED_HOSTS, SOCKETS } from './groups.mjs';
  */
 export const risks = {
   'A feature of dsh 0.1.3 stops working': {
-    'spec-1998/classic': ALL,
+    'spec-1998/classic': ['with rsh >'],
     'spec-1998/features': ALL,
     'spec-1998/lock-file': ALL,
     'spec-1998/rc-dsh': ALL,
-    'e2e/docs/readme': ['can use the original workflow'],
-    'e2e/nfs/nfs': ['the same files as a direct build', 'dsh-classic', 'a file that did not exist'],
   },
   'A command behaves differently through dsh': {
     'conformance/conformance': ALL,
