@@ -27,7 +27,7 @@ export function defineJobs(program: Command): void {
       '-a, --all',
       'include jobs submitted from other nodes\n\n' +
         'Daemons do not share their job lists, so this queries each node over ssh. If a node ' +
-        'does not respond, the exit status is 1. Jobs of other clusters and of unreachable callers ' +
+        'is down or does not respond, the exit status is 1. Jobs of other clusters and of unreachable callers ' +
         'cannot be listed; the CPUs and memory that they hold are summarized on standard error.',
     )
     .addOption(jsonOption('{"jobs": [...]}', '{"job": ..., "decision": ...}'))

@@ -170,7 +170,8 @@ async function suggestOwners(id: string): Promise<string> {
 
 /**
  * Returns the jobs of all nodes, sorted by the node from which they were submitted, and with IDs
- * that are valid on the local node. Each node that does not respond is reported on stderr.
+ * that are valid on the local node. Each node that is down or does not respond is reported on
+ * stderr.
  *
  * @param filterArgs The filter options for the remote dshctl.
  */
@@ -180,7 +181,7 @@ export async function listClusterJobs(
   filterArgs: readonly string[],
   history: HistoryFilter,
 ): Promise<{ readonly jobs: (JobReport & { from: string })[]; readonly isComplete: boolean }> {
-  const nodes = (await daemon.nodes()).filter(({ self, state }) => self || !downStates.has(state));
+  const nodes = await daemon.nodes();
   const responses = new Map<string, readonly JobReport[]>();
   await mapWithProgress('querying nodes', nodes, async (node) => {
     const { name, self } = node;
@@ -203,10 +204,12 @@ export async function listClusterJobs(
 
 /** Returns the jobs of a remote node, or the reason why the query failed. */
 async function queryNodeJobs(
-  { name, destination }: NodeStatus,
+  { name, destination, state }: NodeStatus,
   shell: RemoteShell,
   filterArgs: readonly string[],
 ): Promise<readonly JobReport[] | string> {
+  // A login would probably wait for the whole timeout.
+  if (downStates.has(state)) return `its jobs are not listed, because its state is ${state}`;
   const host = { name, destination, isLocal: false };
   const result = await runOnHost(
     host,

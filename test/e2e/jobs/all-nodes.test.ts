@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Lab } from '../../../tools/lab/cluster.ts';
 import type { CommandResult } from '../../../tools/lab/run-command.ts';
 import { startLoopbackLab } from '../../../tools/lab/loopback.ts';
@@ -39,6 +39,12 @@ describe('jobs across the cluster', { tags: ['openssh-server', 'openssh-client']
     return job!;
   }
 
+  /** Starts a node's daemon, and waits until h1 can list the jobs of all nodes. */
+  async function startDaemon(name: string): Promise<void> {
+    await lab.host(name).startDaemon();
+    await waitUntil('all nodes to be up', async () => (await sh('dshctl jobs --all')).status === 0);
+  }
+
   /** Submits a job on `from` that runs on h3 until it is killed. */
   async function startJob(from: string): Promise<{ job: string; exited: Promise<unknown> }> {
     const args = ['-H', 'h3', 'sleep', '600'];
@@ -67,10 +73,22 @@ describe('jobs across the cluster', { tags: ['openssh-server', 'openssh-client']
     for (const { exited } of [local, remote]) expect(await exited).toEqual([null, 'SIGTERM']);
   });
 
+  test('are not silently missing from --all if their node is down', async () => {
+    await lab.host('h2').kill('dshd');
+    onTestFinished(() => startDaemon('h2'));
+    await waitUntil('h2 to be down', async () =>
+      /^h2 +down /m.test((await sh('dshctl status')).stdout),
+    );
+    expect(await sh('dshctl jobs --all')).toMatchObject({
+      status: 1,
+      stderr: expect.stringMatching(/^dshctl: h2: its jobs are not listed, because its state is/m),
+    });
+  });
+
   test('can still be killed after the daemon that placed them restarts', async () => {
     const { exited } = await startJob('h1');
     await lab.host('h1').kill('dshd');
-    await lab.host('h1').startDaemon();
+    await startDaemon('h1');
     const job = await findJob('h1');
     expect(await sh(`dshctl kill ${job}`)).toMatchObject({ status: 0, stdout: '', stderr: '' });
     expect(await exited).toEqual([null, 'SIGTERM']);
