@@ -89,6 +89,7 @@ export const guides = {
   },
   monitoring: {
     'e2e/dshctl/top': ['shows nodes and jobs'],
+    'e2e/jobs/all-nodes': ['are not silently missing'],
     'e2e/web/gpus': ['leads with the GPUs', 'shows nothing as current'],
     'e2e/web/page': ['shows a job starting', 'renders command lines as text'],
   },
